@@ -63,15 +63,19 @@ const SHUTDOWNS: Scene<ProjectSite> = {
     await gitea.start()
     const cases = UPS_CASES.slice(0, site.options.small ? 3 : undefined)
     const failures: string[] = []
-    for (const part of [restartUnits, shutDownHolders, ...cases.map((each) => () => shutDownAll(gitea, each))])
+    for (const part of [
+      restartUnits,
+      shutDownHolders,
+      ...cases.map((each) => () => shutDownAll(gitea, each)),
+    ])
       await part(gitea).catch(async (error) => {
         failures.push(messageOf(error))
         site.options.tell(`${messageOf(error)}${await site.report()}`)
         await site.mend()
-        for (const journal of await site.lab.onAll("journalctl -n 90 -u 'constellation*' | cut -c1-330")) site.options.tell(journal)
+        for (const journal of await site.lab.onAll("journalctl -n 90 -u 'constellation*' | cut -c1-330"))
+          site.options.tell(journal)
       })
-    if (failures.length > 0) throw new Error(failures.join('
-'))
+    if (failures.length > 0) throw new Error(failures.join('\n'))
   },
 }
 
@@ -131,7 +135,9 @@ async function shutDownAll(gitea: Gitea, { off, boots }: (typeof UPS_CASES)[numb
   await gitea.losesNothing(
     `poweroff after ${JSON.stringify(off)} s, boots of ${boots.join(', ')}`,
     async () => {
-      await Promise.all(boots.map((role) => sleep(2000 + off[role] * 1000).then(() => hosts[role].powerOff())))
+      await Promise.all(
+        boots.map((role) => sleep(2000 + off[role] * 1000).then(() => hosts[role].powerOff())),
+      )
       if (isAtOnce) equal(watch.changes.length, changes + 1, 'Gitea has done more than stop')
       for (const role of boots) {
         if (isAtOnce && role === 'holder' && role === boots.at(-1))

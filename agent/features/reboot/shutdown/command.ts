@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import type { ApiClient } from '../../../cli/api-client.ts'
 import { type ClientOptions, clientCommand, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { ShutdownProgress } from './routes.ts'
@@ -13,15 +14,28 @@ export function handOverCommand(io: CliIo): Command {
   return clientCommand('__hand-over', 'Hand over all that this host runs, because it shuts down.', [
     'sudo constellation __hand-over',
   ]).action(async (options: ClientOptions) => {
-    const api = await connect(options, io)
+    // Root needs no token on the agent's socket, and the check of a token would need a leader.
+    const api = await connect({ ...options, isWithoutToken: true }, io)
     let printed = 0
     for (let method: 'PUT' | 'GET' = 'PUT'; ; method = 'GET') {
-      const body = await api.expect('/api/v1/shutdown', { method, timeoutMs: ANSWER_MS })
-      const { isUnderWay, lines } = api.parse(body) as ShutdownProgress
+      const { isUnderWay, lines } = await ask(api, method)
       for (const line of lines.slice(printed)) io.note(line)
       printed = lines.length
       if (!isUnderWay) return
       await sleep(LOOK_MS)
     }
   })
+}
+
+/** Repeats a request until the agent answers it, because Docker stops as soon as this command ends. @throws CliError */
+async function ask(api: ApiClient, method: 'PUT' | 'GET'): Promise<ShutdownProgress> {
+  for (const endMs = performance.now() + ANSWER_MS; ; await sleep(LOOK_MS)) {
+    const timeoutMs = Math.max(LOOK_MS, Math.ceil(endMs - performance.now()))
+    const answer = await api.send('/api/v1/shutdown', { method, timeoutMs }).catch((error: Error) => error)
+    const isLate = performance.now() >= endMs
+    if (answer instanceof Error) {
+      if (isLate) throw answer
+    } else if (answer.status === 200) return api.parse(answer.body) as ShutdownProgress
+    else if (isLate || (answer.status < 500 && answer.status !== 429)) throw api.refusal(answer)
+  }
 }

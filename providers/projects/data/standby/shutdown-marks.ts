@@ -48,6 +48,13 @@ export class ShutdownMarks {
       throw new NotYet('the cluster has not noted yet that this host is back from its shutdown')
   }
 
+  /** Withdraws a stored mark if containers use the pool. An earlier run of the agent may have started them without a quorum. Never rejects. */
+  async review(name: string, writers: () => Promise<readonly string[]>): Promise<void> {
+    const isInherited = (): boolean => !this.#changed.has(name) && this.#stored(name) !== undefined
+    const isInUse = isInherited() && (await writers().catch(() => [])).length > 0
+    if (isInUse && isInherited()) await this.withdraw(name, false)
+  }
+
   #change(name: string, mark: ShutdownMark | null, timeoutMs: number): Promise<boolean> {
     const { store, onChange } = this.#with
     this.#changed.set(name, mark)

@@ -231,6 +231,7 @@ export class Standbys {
     for (const project of store.projects.values.values())
       if (project.standby !== undefined) this.keeperOf(project as PooledProject).take(project)
     for (const [name, keeper] of this.keepers) {
+      void this.shutdownMarks.review(name, () => keeper.pool.files.writers(signal))
       if (store.projects.values.get(name)?.standby !== undefined) continue
       this.keepers.delete(name)
       await keeper.stop()

@@ -72,7 +72,7 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
     if (move.isLossless)
       return offering(
         attempt,
-        `it has taken over after the shutdown of ${move.from}, and no write was lost`,
+        `it has taken over with all that ${move.from} had written until its shutdown`,
         copy.name,
       )
     const [age, certainMs] = [lasting(keeper.status?.ageMs ?? 0), keeper.certainAgeMs]

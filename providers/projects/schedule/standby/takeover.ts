@@ -47,6 +47,8 @@ export function arm(project: Project, cluster: SchedulerView): Project {
   // The assignment of an absent holder stays as it is, since the holder follows what it has last heard.
   if (copy === undefined || statusOf(cluster, copy.node) !== 'up') return project
   if (isShuttingDown(cluster, copy.node)) return project
+  // A holder that is not armed starts without a quorum, so its mark may be stale until it has withdrawn that.
+  if (standby.state === 'unarmed' && shutdownMarkOf(project, cluster) !== null) return project
   // More hosts may follow a standby that shuts down, and the guard would kill the project once they have ended the quorum.
   const spare = nodeOf(cluster, standby.node ?? '')
   const losesStandby = spare?.isShuttingDown === true && spare.isCordoned

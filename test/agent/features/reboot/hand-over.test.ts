@@ -1,10 +1,13 @@
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
 import { drainForShutdown, endShutdownDrain } from '../../../../agent/features/reboot/shutdown/drain.ts'
 import { HandOver } from '../../../../agent/features/reboot/shutdown/hand-over.ts'
 import { cordonCommand, uncordonCommand } from '../../../../consensus/client.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
+import { runInProcess } from '../../cli/run.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 
 const SELF = { id: '1', name: 'n1', status: 'alive', meta: {} }
@@ -127,3 +130,22 @@ t.test("the drain of a shutdown ends at the next start, and an operator's cordon
   t.equal(await cordonAfter(cordon, drain, boot), '{"name":"n1"}')
   t.equal(await cordonAfter(drain, cordon, boot), '{"name":"n1"}')
 })
+
+t.test(
+  'the command follows the hand-over to its end, through a broken connection and a busy agent',
+  async (t) => {
+    const answers = [
+      (reply) => reply.end(JSON.stringify({ isUnderWay: true, lines: ['one'] })),
+      (reply) => reply.destroy(),
+      (reply) => reply.writeHead(503).end(),
+      (reply) => reply.end(JSON.stringify({ isUnderWay: false, lines: ['one', 'two'] })),
+    ]
+    const agent = createServer((_request, reply) => answers.shift()(reply))
+    await once(agent.listen(0, '127.0.0.1'), 'listening')
+    t.teardown(() => void agent.close())
+    t.has(await runInProcess(['__hand-over', '--http-addr', `127.0.0.1:${agent.address().port}`]), {
+      code: 0,
+      err: 'one\ntwo\n',
+    })
+  },
+)

@@ -55,3 +55,11 @@ t.test('nothing starts between the mark and the boot', async (t) => {
   await marks.set(PROJECT, MARK.snapshot)
   await t.rejects(marks.withdraw('shop', false), /shutting down/)
 })
+
+t.test('a mark is withdrawn when containers are found running', async (t) => {
+  const { marks } = afterBoot()
+  await marks.review('shop', async () => [])
+  t.same(marks.addTo({}, PROJECT), { shutdown: MARK })
+  await marks.review('shop', async () => ['db'])
+  t.same(marks.addTo({}, PROJECT), {})
+})

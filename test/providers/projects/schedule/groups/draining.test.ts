@@ -95,3 +95,14 @@ for (const what of ['a standby', 'a group with a standby'])
         )
       }
   })
+
+t.test('a host that shuts down hands each kind of group over first', async (t) => {
+  for (const service of ['web', 'cron', 'db']) {
+    const [model, node] = await draining({ fileOf: withData, flags: split, service }, STRATEGIES[0])
+    const count = model.hostsOf(service).length
+    await model.shutDown(node)
+    // The cluster would not even have noticed a power cut by then.
+    await model.pass(4)
+    t.equal(model.hostsOf(service).filter((each) => each !== node).length, count, service)
+  }
+})

@@ -4,6 +4,7 @@ import type { DeployRequest } from '../../../../../agent/features/projects/api/a
 import { planOf } from '../../../../../agent/features/projects/deploy/groups/plan.ts'
 import { inquire } from '../../../../../agent/features/projects/deploy/inquire.ts'
 import { commit, type WriteDecision } from '../../../../../agent/features/projects/deploy/records.ts'
+import { UNTIL_MS } from '../../../../../agent/features/reboot/shutdown/hand-over.ts'
 import { surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import { reconcileGroups } from '../../../../../providers/projects/groups/reconcile.ts'
 import { groupsOf } from '../../../../../providers/projects/model/groups.ts'
@@ -15,6 +16,7 @@ import type { PoolReport } from '../../../../../providers/projects/model/standby
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import { refused } from '../../../../../providers/projects/schedule/placement-change.ts'
 import { Presence } from '../../../../../providers/projects/schedule/presence.ts'
+import { isHandedOver } from '../../../../../providers/projects/schedule/shutdown.ts'
 import { Stopwatch } from '../../../../../providers/projects/schedule/stopwatch.ts'
 import { projectsOver } from '../../../../agent/features/projects/api/fixtures.ts'
 import { requestOf } from '../../../../agent/features/projects/api/server.ts'
@@ -39,6 +41,7 @@ export class GroupsModel {
   readonly history: string[] = []
   readonly context: ReturnType<typeof projectsOver>['context']
   readonly cordoned = new Set<string>()
+  #shuttingDown: string | null = null
   /** The epoch of the copy that a standby takes over with, if that is not the current one. */
   staleEpoch: number | undefined
   /** Called after each tick. */
@@ -147,6 +150,20 @@ export class GroupsModel {
       assert(this.nowMs < endMs, `not reached: ${isReached}`)
   }
 
+  /** Shuts a host down in order. @throws AssertionError if the host would wait until its time limit */
+  async shutDown(node: string): Promise<void> {
+    this.#shuttingDown = node
+    this.cordoned.add(node)
+    this.#gossip()
+    await this.until(
+      () => !this.groups.some((each) => isHandedOver(each, node, this.cluster)),
+      UNTIL_MS.moves / 1000,
+    )
+    this.#shuttingDown = null
+    this.cordoned.delete(node)
+    this.set(node, 'off')
+  }
+
   /** Lets time pass until all rollouts and moves have ended, or wait for a user. */
   async settle(): Promise<void> {
     await this.pass(1)
@@ -176,7 +193,11 @@ export class GroupsModel {
     })
     this.#nodes = this.#presence.nodes(
       members,
-      ({ name }) => ({ isCordoned: this.cordoned.has(name), meta: {} }),
+      ({ name }) => ({
+        isCordoned: this.cordoned.has(name),
+        isShuttingDown: name === this.#shuttingDown,
+        meta: {},
+      }),
       this.nowMs,
     )
   }

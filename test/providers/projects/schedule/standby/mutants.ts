@@ -177,14 +177,14 @@ export const STANDBY_MUTANTS: readonly StandbyMutant[] = [
     file: 'operations/kinds/in-pool.ts',
     from: "hasWritesOf(base, mark.snapshot ?? '')",
     to: 'true',
-    seed: 1_000_000,
+    seed: 1_000_006,
   },
   {
     sentence: 'a switchover goes on although its target shuts down',
     file: 'operations/kinds/in-pool.ts',
     from: 'isShuttingDown(cluster, to)',
     to: 'false',
-    seed: 1_000_000,
+    seed: 1_000_002,
   },
   {
     sentence: 'a failed start stays where it is',

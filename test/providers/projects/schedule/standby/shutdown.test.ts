@@ -97,3 +97,12 @@ t.test('a holder outlasts the shutdown of all other hosts, although that ends th
   shutDown(model, { n3: 0, n2: 3 })
   t.same([model.pass(60).running, model.holder.starts], ['n1:1', starts])
 })
+
+t.test('a project that runs is not armed while the mark of an earlier shutdown stands', async (t) => {
+  const model = ready(3, 'manual')
+  const { keeper } = model.holder
+  keeper.shutdownMark = { epoch: epochOf(model.record), snapshot: null }
+  t.equal(model.pass(2).deploy('good', { takeover: 'auto' }).pass(30).record.standby?.state, 'unarmed')
+  keeper.shutdownMark = undefined
+  t.equal(model.pass(10).record.standby?.state, 'armed')
+})
