@@ -19,7 +19,7 @@ t.test('hosts with the Debian package', { skip: hostsUnavailable() ?? false }, a
   for (const host of three) await install(host)
   const installed = performance.now()
   const join = await init(n1)
-  t.match(await n2.must(join), 'nothing takes over if the leader fails')
+  t.match(await n2.must(join), 'a takeover is manual')
   t.match(await n3.must(join), 'n3 has joined')
   await allWell(n3)
   const since = (start: number) => `${((performance.now() - start) / 1000).toFixed(1)} s`

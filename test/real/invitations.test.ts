@@ -73,7 +73,7 @@ t.test('init founds a cluster, and changes nothing the second time', async (t) =
 t.test('the second host joins, is warned, and may repeat it', async (t) => {
   await n1.client('settings', 'set', 'dns.domain', 'home')
   const joined = await runInProcess(['join', '-', '--config', n2.file], { input: `${first}\r\n` })
-  t.match(joined, { code: 0, out: /nothing takes over if the leader fails.*needs no Docker/ })
+  t.match(joined, { code: 0, out: /a takeover is manual.*needs no Docker/ })
   t.match(n2.read('constellation.yaml'), '# Mine.')
   await n2.start()
   t.match(

@@ -63,7 +63,7 @@ export function initCommand(io: CliIo): Command {
       if (prepared !== null) await adoptInvitation(prepared, options, io)
       else if (invites) {
         await printInvitation(options, io, io.isTerminal || Object.keys(choicesIn(options, io)).length > 0)
-        if (hosts < 3) io.print('Two hosts survive no failure, three survive one.')
+        if (hosts < 3) io.print('With two hosts a takeover is manual, and with three it is automatic.')
       }
       if (io.isAttended && options.access === undefined && isOpen)
         io.note(

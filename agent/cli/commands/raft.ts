@@ -11,6 +11,7 @@ import type { CliIo } from '../io.ts'
 import { raftStatusText } from '../raft-status.ts'
 import { cell } from '../table.ts'
 import { recoverCommand } from './raft-recover.ts'
+import { raftTakeoverCommand } from './raft-takeover.ts'
 
 /** Longer than the agent takes to answer, so that its own message arrives. */
 const ORDER_TIMEOUT_MS = 10_000
@@ -33,6 +34,7 @@ export function raftCommand(io: CliIo): Command {
     .addCommand(transferCommand(io))
     .addCommand(addCommand(io))
     .addCommand(removeCommand(io))
+    .addCommand(raftTakeoverCommand(io))
     .addCommand(recoverCommand(io))
 }
 

@@ -48,7 +48,8 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const images = setUpImages(host, store)
   const data = setUpData(host, store, () => (ownBackups as () => OwnBackups)())
   const logs = setUpLogs(host, store)
-  const runner = data.own && runningModule().setUpRunning(host, store, images, data.own, logs)
+  const running = data.own && runningModule().setUpRunning(host, store, images, data.own, logs)
+  const runner = running?.runner ?? null
   const context: ProjectsContext = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,
     observe: setUpServing(host, store, scheduling.clusterOf, runner),
@@ -60,6 +61,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
     pools: data.pools,
     releases: setUpReleases(host, store, data.own),
     ownCopyOf: (name) => runner?.copyOf(name),
+    endBootWait: () => running?.endBootWait() ?? false,
     backups: backupOperations(
       () => backups,
       () => ownBackups?.(),

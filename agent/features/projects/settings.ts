@@ -2,7 +2,7 @@ import { isAbsolute } from 'node:path'
 import { parseRange } from '../../../providers/reach/addresses.ts'
 import type { FeatureSettings } from '../../config/feature-settings.ts'
 import { settingsOf, unset } from '../../config/setting.ts'
-import { baseUrl, duration, flag, list, oneOf, path, text } from '../../config/values.ts'
+import { baseUrl, duration, flag, list, oneOf, path, type ScalarKind, text } from '../../config/values.ts'
 
 /** How this host runs projects. `providers.docker.projects` says whether it does. */
 export interface ProjectsOptions {
@@ -17,6 +17,8 @@ export interface ProjectsOptions {
   readonly traefikMetricsUrl: string | null
   /** How long the logs of removed containers are kept; 0 keeps none. */
   readonly logRetentionMs: number
+  /** How long one of two hosts waits for the other after a boot; infinite for `forever`. */
+  readonly bootWaitMs: number
   /** The program that decides which images may run, and its arguments; empty if all may. */
   readonly admissionCommand: readonly string[]
   readonly admissionTimeoutMs: number
@@ -50,6 +52,13 @@ const TABLE = {
     '168h',
     'How long a host keeps the logs of replaced containers and of the runs of jobs. 0s keeps none.',
     'logRetentionMs',
+    { class: 'cluster', reloadable: true },
+  ),
+  'projects.boot_wait': setting(
+    durationOrForever(),
+    '2m',
+    'How long one of two hosts waits for the other after a boot, before it starts projects that the other may have taken over.',
+    'bootWaitMs',
     { class: 'cluster', reloadable: true },
   ),
   'projects.image_check': setting(
@@ -95,6 +104,14 @@ export const PROJECTS_SETTINGS: FeatureSettings<ProjectsOptions> = {
       )
     return options
   },
+}
+
+function durationOrForever(): ScalarKind<number> {
+  const { allowed, fromText, toText = String } = duration('10s', '24h')
+  return {
+    ...text(`${allowed}, or forever`, (value) => (value === 'forever' ? Infinity : fromText(value))),
+    toText: (ms) => (ms === Infinity ? 'forever' : toText(ms)),
+  }
 }
 
 function parseNetworkRange(value: string): string {

@@ -119,7 +119,7 @@ export const CLUSTER_CODES = {
     afterMs: 60_000,
     dependsOn: [...OUTSIDE, 'no-quorum', 'no-cluster', 'own-cluster', 'superseded', 'host-failed'],
     meaning:
-      'One of two hosts is no majority, so it cannot take over from the other. A server with one host behind NAT is spared.',
+      'One of two hosts cannot tell a dead host from a broken cable, so it takes over only on `constellation projects takeover`. A server with one host behind NAT is spared.',
     remedy: 'Add a third agent anywhere, however small; it needs no Docker: `constellation invite`.',
   },
   'no-quorum': {

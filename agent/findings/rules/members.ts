@@ -21,8 +21,8 @@ export function memberFindings(
     return found
   const hosts = present.map(({ name }) => name)
   const texts = explained(
-    `${listed(hosts)} are the only hosts, so nothing takes over if the leader fails`,
-    'one of two is no majority and cannot take over writes and leases',
+    `${listed(hosts)} are the only hosts, so a takeover is manual`,
+    'if one dies, run `sudo constellation projects takeover NAME` on the other',
   )
   return [...found, finding('two-hosts', { node: null, ...texts })]
 }

@@ -4,7 +4,7 @@ import { argument, listed } from '../../../runtime/words.ts'
 import { type Finding, finding } from '../finding.ts'
 
 const ONE_OF_TWO =
-  'Check the network of this host, and start the other one, which loses nothing. If it is lost for good, see `constellation raft recover --help`; for a project with a standby, `sudo constellation projects takeover NAME` prints all steps.'
+  'Check the network of this host, and start the other one, which loses nothing. Or make sure that it is off, and run `sudo constellation projects takeover NAME` here for each project. Without projects, run `sudo constellation raft takeover`.'
 
 /** Tells whether this node can reach a Raft peer. */
 export function answering(
@@ -32,7 +32,9 @@ export function raftFindings(
   const isLed = leader !== null && leader !== id && (role === 'client' || answers(leader))
   if (lacking !== '' && !isLed) {
     const lost = { node: null, affects: [nameOf(id), ...silent], seen: lacking }
-    return [finding('no-quorum', status.peers.length === 2 ? { ...lost, remedy: ONE_OF_TWO } : lost)]
+    if (status.pair === undefined) return [finding('no-quorum', lost)]
+    const seen = `${listed(silent)} does not answer, and ${nameOf(id)} takes over only on your command`
+    return [finding('no-quorum', { ...lost, seen, remedy: ONE_OF_TWO })]
   }
   if (role === 'none' && leader !== null)
     return [finding('not-in-raft', { node: nameOf(id), seen: 'this node is no member of the Raft group' })]

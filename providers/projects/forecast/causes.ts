@@ -7,6 +7,7 @@ import { statusOf, troubleOf } from '../schedule/cluster.ts'
 import { candidates, isAmong } from '../schedule/eligibility.ts'
 import { whyUnfitStandby } from '../schedule/fitness.ts'
 import { isEveryHostEligible, whyNoHost } from '../schedule/placement-change.ts'
+import { poolReportOf } from '../schedule/standby/choosing.ts'
 import { standbyStatusOf } from '../schedule/standby/status.ts'
 import { summaryOf } from '../schedule/summary.ts'
 import type { Cause } from './answers.ts'
@@ -61,7 +62,7 @@ function reasonOfStandby(record: Project, { cluster, outage }: DryRun, present: 
     }
   const unfit = whyUnfitStandby(record, node, cluster)
   if (unfit !== null) return { cause: 'standby-not-ready', text: `its standby would not take over: ${unfit}` }
-  if (takeover === 'manual')
+  if (takeover === 'manual' || (cluster.pair && poolReportOf(record, node, cluster)?.newestEpoch))
     return {
       cause: 'standby-manual',
       text: `its standby ${node} waits for \`constellation projects takeover ${addressOf(record)}\``,
@@ -79,6 +80,11 @@ function reasonOfStandby(record: Project, { cluster, outage }: DryRun, present: 
 }
 
 function reasonOfCluster(record: Project, { cluster, outage }: DryRun): Reason {
+  if (!outage.hasQuorum && cluster.pair && outage.lost.size === 1 && candidates(record, cluster).length > 0)
+    return {
+      cause: 'no-quorum',
+      text: `the other host has no quorum until you run \`constellation projects takeover ${addressOf(record)}\``,
+    }
   if (!outage.hasQuorum) return { cause: 'no-quorum', text: 'no other host can take over without a quorum' }
   const [trouble] = copiesOf(record).flatMap((copy) =>
     outage.lost.has(copy.node) ? [] : (troubleOf(record, copy, cluster) ?? []),

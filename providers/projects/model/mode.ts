@@ -1,6 +1,6 @@
 import { isPooled } from './pooled.ts'
 import type { Project } from './project.ts'
-import { liveVersions, namedHosts } from './record.ts'
+import { copiesOf, liveVersions, namedHosts } from './record.ts'
 
 /**
  * The kinds of project, which differ in what happens when a host is lost:
@@ -65,6 +65,12 @@ export function modeOf(project: Project): ProjectMode {
   const isSingle = hasOneCopy && (placement.isOnce || hasSharedData(project))
   const kind = pinnedHosts !== null ? 'pinned' : isSingle ? 'guarded' : 'floating'
   return mode(kind, { pinnedHosts, isSingle, hasDataPerCopy: false })
+}
+
+/** Tells whether all copies of a record are on one host. */
+export function isOnlyOn(record: Project, host: string): boolean {
+  const hosts = modeOf(record).pinnedHosts ?? copiesOf(record).map(({ node }) => node)
+  return hosts.length === 1 && hosts[0] === host
 }
 
 function mode(kind: ModeKind, details: Omit<ProjectMode, 'kind' | keyof ModeTraits>): ProjectMode {

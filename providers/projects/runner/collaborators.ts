@@ -92,7 +92,7 @@ export interface RunnerCollaborators {
   readonly mounts: Mounts
   readonly traffic: Traffic
   readonly fence: Fence
-  /** Whether this host has learned that its cluster was recovered without it. */
+  /** Whether this host has learned that its cluster was recovered or taken over without it, and has only its old records. */
   readonly isSuperseded: () => boolean
   readonly dependencyFacts: () => DependencyFacts
   /** Whether a copy on another host can take all requests now. */

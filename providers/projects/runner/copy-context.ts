@@ -138,7 +138,7 @@ export class CopyContext {
     return (move?.kind ?? move?.backup) === undefined ? move : null
   }
 
-  /** Whether the standby may have taken over in a recovered cluster. This host then gets neither a newer record nor a lease. */
+  /** Whether the standby may have taken over in a cluster that has gone on without this host, which then has neither a newer record nor a lease. */
   get isWrittenOff(): boolean {
     return isPooled(this.project) && this.with.isSuperseded()
   }

@@ -15,7 +15,7 @@
  *
  * The loops need neither the scheduler nor a leader, except for the lease of a guarded copy. Each copy saves the last record that
  * a leader confirmed (`saved-state.ts`), and follows it until a newer record arrives. A restarted agent waits briefly for a leader,
- * and then continues from the saved record. A task begins by inspecting the existing containers, so it can be repeated after a crash.
+ * and then continues from the saved record (`start-gate.ts`). A task begins by inspecting the existing containers, so it can be repeated after a crash.
  */
 
 import { readdir } from 'node:fs/promises'

@@ -34,6 +34,15 @@ export interface Node {
   readonly isShuttingDown?: boolean
 }
 
+/** The names in a cluster of exactly two hosts. */
+export interface HostPair {
+  /** The host that looks at the cluster. */
+  readonly own: string
+  readonly other: string
+  /** The host `own` has booted, and starts nothing until it hears from the other. */
+  readonly isWaiting?: boolean
+}
+
 /** A snapshot of everything that decisions about a project depend on, apart from the project's record. */
 export interface Cluster {
   /** Milliseconds since 1970. */
@@ -43,6 +52,8 @@ export interface Cluster {
   readonly isSettled: boolean
   /** Whether there are enough voters to lose any one. It counts those that are away, so that an outage changes no project's guard. */
   readonly survivesVoterLoss: boolean
+  /** Absent unless the cluster has exactly two hosts, and keeps its own log. */
+  readonly pair?: HostPair
   /** The living voters, if the loss of one more would end the quorum. */
   readonly neededVoters?: readonly string[]
   /** Whether all members know how to undo a move or a restore whose start fails. */

@@ -63,11 +63,16 @@ t.test('one host is well, and the second of two is told how to go on without the
   const found = (ids: string, id: string) => {
     const peers = [...ids].map((each) => ({ id: each, voter: each === 'a' }) as RaftPeer)
     const status = { ...new FakeConsensus().status(), id, leader: 'a', peers }
-    return raftFindings(status, String, (each) => each === id)
+    const pair = ids.length === 2 && { pair: { other: 'a', standing: 'current' } as const }
+    return raftFindings({ ...status, ...pair }, String, (each) => each === id)
   }
   t.same(found('a', 'a'), [])
   t.match(found('ab', 'b'), [
-    { code: 'no-quorum', seen: 'the only voter, a, does not answer', remedy: /raft recover.*takeover NAME/ },
+    {
+      code: 'no-quorum',
+      seen: 'a does not answer, and b takes over only on your command',
+      remedy: /projects takeover NAME/,
+    },
   ])
 })
 

@@ -76,6 +76,7 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/projects/*/start',
     'POST /api/v1/projects/*/start-without-quorum',
     'POST /api/v1/projects/*/takeover',
+    'POST /api/v1/projects/*/takeover-plan',
     'POST /api/v1/projects/*/release',
     'GET /api/v1/projects/*/export',
     'POST /api/v1/projects/*/restore',

@@ -131,7 +131,11 @@ async function powerCut(site: ProjectSite): Promise<void> {
 async function shortPlans(): Promise<void> {
   fits(plans.standby, 15)
   fits(plans.variable, 6)
-  assert.match(plans.standby, /raft\s+recover/, 'the plan promises no takeover that two hosts cannot keep')
+  assert.match(
+    plans.standby,
+    /by hand;.*projects\s+takeover\s+gitea/s,
+    'the plan says that the takeover is manual',
+  )
 }
 
 async function planOf(site: ProjectSite): Promise<string> {

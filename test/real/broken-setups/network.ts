@@ -157,7 +157,7 @@ export const NETWORK_SETUPS: Readonly<Record<string, Setup>> = {
   },
   'two-hosts': {
     code: 'two-hosts',
-    says: /nothing takes over if the leader fails.*third agent anywhere.*no Docker/,
+    says: /a takeover is manual.*third agent anywhere.*no Docker/,
     make: ({ n1, n2 }) => Promise.all([n1.start(), n2.start()]),
     mend: ({ n3 }) => n3.start(),
   },

@@ -18,7 +18,7 @@ import { type Setup, startAdvice } from './setup.ts'
 
 const CLOCK_DIFFERENCE_MS_MAX = 60_000
 const TWO_HOSTS =
-  'warning: with two hosts, nothing takes over if the leader fails, until you recover the cluster by hand. ' +
+  'warning: with two hosts, a takeover is manual: if one dies, run `sudo constellation projects takeover NAME` on the other. ' +
   'A third host makes failover automatic, and needs no Docker.'
 
 /** The flags of `join`. */

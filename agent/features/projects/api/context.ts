@@ -37,7 +37,7 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   surveyNetworks(signal: AbortSignal): Promise<NetworkSurvey>
   /** Looks at the routes, certificates and Traefiks that the domains of a project depend on. */
   surveyDomains(project: string, domains: readonly DomainRoute[], signal: AbortSignal): Promise<DomainSurvey>
-  readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'deleteSnapshot'>
+  readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'copyAgeOn' | 'deleteSnapshot'>
   readonly accounts: Pick<AccountHosts, 'inventories' | 'stored' | 'refusal' | 'delete'>
   readonly backups: BackupOperations
   readonly releases: ReleaseHosts
@@ -45,6 +45,8 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   imageCheck(): ProjectsOptions['imageCheck']
   /** Returns what this host runs or prepares of a project. */
   ownCopyOf(name: string): Pick<Copy, 'waiveLease' | 'isLeaseWaived'> | undefined
+  /** Lets this host start its projects without word from the other of two hosts. Returns false if it was not waiting. */
+  endBootWait(): boolean
   /** The names of the nodes that run projects, or did so when they last ran. */
   projectHosts(): readonly string[]
   /** Where labels may send Traefik; undefined if this node serves no routes. */

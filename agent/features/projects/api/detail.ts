@@ -1,13 +1,14 @@
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
 import { placeText } from '../../../../providers/projects/data/places.ts'
 import { isGeneratedName } from '../../../../providers/projects/model/data-keys.ts'
-import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import { isOnlyOn, modeOf } from '../../../../providers/projects/model/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { ChangeOutcome, DataPlace, Project } from '../../../../providers/projects/model/project.ts'
 import { canaryPercent, isCanaryStalled, liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { DataItem } from '../../../../providers/projects/model/version.ts'
 import { whyStopsFirst } from '../../../../providers/projects/runner/update/stop-first.ts'
-import { type Cluster, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { type Cluster, nodeOf, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { followStatusOf } from '../../../../providers/projects/schedule/following.ts'
 import {
   type CopySummary,
@@ -36,6 +37,8 @@ export function shownSummary(
 ): ProjectStatus {
   const summary = summaryOf(project, cluster)
   if (!mayBeStale || project.wanted !== 'running') return summary
+  const ofPair = whyDownInPair(project, cluster)
+  if (ofPair !== null) return shownAsDown(summary, ...ofPair)
   if (!modeOf(project).isGuarded) return { ...summary, text: `${LAST_KNOWN}${summary.text}` }
   if (isLeaseWaived)
     return {
@@ -45,11 +48,41 @@ export function shownSummary(
   const way = isPooled(project)
     ? `. If the other hosts are off, run \`sudo constellation projects start ${project.name} --without-quorum\` on ${dataHolderOf(project)}`
     : ''
+  return shownAsDown(summary, NO_QUORUM, way)
+}
+
+/** Returns why a record is down on one of two hosts that has no quorum, and the way out; null if the record may be running. */
+function whyDownInPair(project: Project, cluster: Cluster): readonly [cause: string, way: string] | null {
+  if (cluster.pair === undefined) return null
+  const { own, other, isWaiting } = cluster.pair
+  if (nodeOf(cluster, other)?.isAlive) return null
+  const way = (words: string): string =>
+    `. Bring ${other} back, or make sure that it is off and run \`sudo constellation ${words}\` on ${own}`
+  const name = projectOf(project)
+  const { hasLocalData, isGuarded } = modeOf(project)
+  if (isOnlyOn(project, other))
+    return hasLocalData && !isPooled(project)
+      ? [
+          `${other} does not answer, and has its only data`,
+          `${way('raft takeover')}, and then restore a backup`,
+        ]
+      : [`${other} does not answer`, way(`projects takeover ${name}`)]
+  if (isWaiting)
+    return [
+      `${own} has booted, and waits to hear whether ${other} has taken over`,
+      way(`projects start ${name} --without-quorum`),
+    ]
+  return isGuarded && !isPooled(project)
+    ? ['it stops without a quorum', way(`projects takeover ${name}`)]
+    : null
+}
+
+function shownAsDown(summary: ProjectStatus, cause: string, way: string): ProjectStatus {
   const copies = summary.copies.map(
     (copy): CopySummary =>
-      copy.assignment.version === null ? copy : { ...copy, state: 'unreachable', text: NO_QUORUM },
+      copy.assignment.version === null ? copy : { ...copy, state: 'unreachable', text: cause },
   )
-  return { ...summary, state: 'down', text: NO_QUORUM + way, ready: 0, copies }
+  return { ...summary, state: 'down', text: cause + way, ready: 0, copies }
 }
 
 /** A project in one line of a list. */

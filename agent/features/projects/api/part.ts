@@ -31,6 +31,7 @@ export function setUpApi(
     | 'survey'
     | 'pools'
     | 'ownCopyOf'
+    | 'endBootWait'
     | 'backups'
     | 'releases'
   >,

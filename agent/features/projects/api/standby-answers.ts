@@ -85,6 +85,32 @@ export type PoolSnapshotList = Static<typeof PoolSnapshotList>
 
 export const TakeoverRequest = Type.Object({ dryRun: DryRun }, exactly)
 
+const GroupRescue = Type.Object({
+  name: text('The name of the project or group in routes'),
+  address: text('Its name in commands'),
+  step: Type.Enum(['none', 'placing', 'takeover', 'move', 'under-way', 'impossible'], {
+    description: 'What brings it to this host. The scheduler does the placing by itself',
+  }),
+  isReady: flag('The scheduler no longer waits for the other host'),
+  moveId: Type.Optional(text('The id of its move in progress')),
+  ageMs: Type.Optional(Type.Number({ description: "The age of this host's copy" })),
+  reason: Type.Optional(text('Why the step is impossible, or why the start will probably fail')),
+})
+export type GroupRescue = Static<typeof GroupRescue>
+
+const TakeoverPlan = Type.Object(
+  {
+    own: text('This host'),
+    other: Type.String(),
+    needsQuorum: flag('POST /api/v1/raft/takeover must come first'),
+    groups: Type.Array(GroupRescue),
+    others: Type.Array(GroupRescue, { description: 'Other projects that only the other host runs' }),
+  },
+  { description: 'Null unless the cluster has two hosts, and this host lacks the other or a quorum' },
+)
+export type TakeoverPlan = Static<typeof TakeoverPlan>
+export const TakeoverPlanAnswer = Type.Object({ plan: nullable(TakeoverPlan) })
+
 export const DataRestoreRequest = Type.Object(
   {
     snapshot: Type.Optional(SnapshotId),

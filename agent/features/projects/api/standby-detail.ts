@@ -53,6 +53,8 @@ export function shownStandby(
 function withoutQuorum({ name }: Project, status: StandbyStatus, cluster: Cluster): StandbyStatus {
   const { state, holder } = status
   if (state === 'converting' || state === 'alone') return status
+  const { pair } = cluster
+  if (pair && !nodeOf(cluster, pair.other)?.isAlive && state === 'waiting') return status
   const lack = 'a takeover needs a quorum, and this node has none'
   if (nodeOf(cluster, holder)?.isAlive) return { ...status, state: 'alone', text: lack }
   const text = `${lack}. Bring ${holder} back, or run \`constellation projects takeover ${name}\` for the steps to go on without it`

@@ -1,4 +1,6 @@
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import { addressOf } from '../../../../providers/projects/model/groups.ts'
+import { isOnlyOn } from '../../../../providers/projects/model/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { nameIn } from '../../../http/base/api-requests.ts'
@@ -10,7 +12,7 @@ import { ProjectDetail } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
 import { detailOf, projectAt } from './project-routes.ts'
 import { answering } from './requests.ts'
-import { PoolSnapshotList } from './standby-answers.ts'
+import { PoolSnapshotList, TakeoverPlanAnswer } from './standby-answers.ts'
 
 const REFUSALS = { 404: 'There is no such project', 422: 'It cannot be done; the text says why' }
 
@@ -50,10 +52,26 @@ export function addStandbyRoutes(routes: Routes, context: ProjectsContext): void
   })
   routes.add({
     method: ['POST'],
+    url: '/api/v1/projects/:name/takeover-plan',
+    permission: 'project:write',
+    rules: 'own-copy',
+    summary:
+      'Check how this host could go on with a project without the other of two hosts. It changes nothing.',
+    responses: { 200: { description: 'OK', json: TakeoverPlanAnswer }, ...REFUSALS },
+    answer: answering(async (request, reply) => {
+      const { takeoverPlan } = await import('../takeover/plan.ts')
+      const hasQuorum = await isCurrent(context, leaderCall(reply))
+      const project = projectAt(context, nameIn(request), !hasQuorum)
+      return { plan: await takeoverPlan(context, project, { hasQuorum, signal: clientSignal(reply) }) }
+    }),
+  })
+  routes.add({
+    method: ['POST'],
     url: '/api/v1/projects/:name/start-without-quorum',
     permission: 'project:write',
     rules: 'own-copy',
-    summary: 'Let this host run a project with a standby although it cannot renew the lease.',
+    summary:
+      'Let this host run a project with a standby although it cannot renew the lease, or waits for the other of two hosts.',
     responses: {
       200: { description: 'The host starts it', json: ProjectDetail },
       ...REFUSALS,
@@ -65,6 +83,12 @@ export function addStandbyRoutes(routes: Routes, context: ProjectsContext): void
       const copy = context.ownCopyOf(project.name)
       const refused = (text: string): ProjectError => new ProjectError('PRJ_REFUSED', text)
       if (hasQuorum) throw refused('this node has a quorum; leave out --without-quorum')
+      const { pair } = context.clusterOf()
+      if (pair && isOnlyOn(project, pair.other))
+        throw refused(
+          `"${project.name}" is on ${pair.other}; to start it here, run \`sudo constellation projects takeover ${addressOf(project)}\``,
+        )
+      if (project.wanted === 'running' && context.endBootWait()) return detailOf(context, project, true)
       if (!isPooled(project)) throw refused(`"${project.name}" has no standby; bring the other hosts back`)
       if (project.wanted !== 'running')
         throw refused(

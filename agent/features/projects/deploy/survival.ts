@@ -134,10 +134,7 @@ function withStandby(
   const { next, hosts, version } = change
   const isAuto = isAutomatic({ standby }, cluster)
   const takes = `if ${hosts[0] ?? 'its host'} dies, ${standby.node ?? 'a standby that is yet to be chosen'} takes over`
-  // The loss of the only voter takes the quorum, without which `projects takeover` is refused.
-  const byHand = cluster.survivesVoterLoss
-    ? `${takes} when you run \`constellation projects takeover ${addressOf(next)}\``
-    : `${standby.node ?? 'the standby'} keeps a copy, but with two hosts a takeover can need \`raft recover\` first`
+  const byHand = `${takes} when you run \`constellation projects takeover ${addressOf(next)}\``
   const size = dataBytes === undefined ? '' : `, at first about ${sizeText(poolBytesFor(dataBytes))} each`
   const verdict = [
     whyNotNow(hosts, standby, cluster) ?? (isAuto ? `yes; ${takes} by itself` : `by hand; ${byHand}`),

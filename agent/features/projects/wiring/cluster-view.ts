@@ -13,7 +13,16 @@ import type { Host } from '../../../contract/host.ts'
 
 type ViewCollaborators = Pick<
   Host,
-  'catalog' | 'client' | 'clock' | 'membership' | 'levels' | 'secrets' | 'log' | 'projectHosts'
+  | 'catalog'
+  | 'client'
+  | 'clock'
+  | 'membership'
+  | 'levels'
+  | 'secrets'
+  | 'log'
+  | 'projectHosts'
+  | 'node'
+  | 'peerNames'
 >
 
 /**
@@ -105,7 +114,8 @@ export class ClusterView {
   now(): Cluster {
     const { catalog, client, membership, levels, clock } = this.#with
     const { projects, secrets, moves, pools } = this.#store
-    const { cordoned, peers, etcd } = client.status()
+    const { cordoned, peers, etcd, pair } = client.status()
+    const other = pair && (membership.get(pair.other) ?? this.#with.peerNames.get(pair.other))?.name
     const setUp = new Set(this.#with.projectHosts())
     const factsOf = ({ id, name, meta }: Member) => {
       const record = catalog.store.node(name)?.record
@@ -129,6 +139,7 @@ export class ClusterView {
       isSettled: this.#presence.isSettled(clock.now()),
       // With the log in etcd the quorum does not depend on the agents.
       survivesVoterLoss: etcd !== undefined || voters.size >= 3,
+      ...(other && { pair: { own: this.#with.node, other, isWaiting: pair?.standing === 'waiting' } }),
       neededVoters: hasSpareVoter ? [] : living.map(({ name }) => name),
       undoesFailedStarts: levels.refusal(LEVEL.dataNames) === null,
       projects: [...projects.values.values()],

@@ -54,7 +54,8 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
     hurry: (name, project, signal) => others.statusOf(project, name, signal, true),
     isAlive: (name) =>
       host.membership.members().some((member) => member.name === name && member.status === 'alive'),
-    isJoining: () => process.uptime() < JOINING_SECONDS,
+    // One of two hosts that is `unconfirmed` has waited for the other already.
+    isJoining: () => process.uptime() < JOINING_SECONDS && client.status().pair?.standing !== 'unconfirmed',
     onChange: () => reporting.wake(),
   })
   const reporting = reportingOf(node, 'pools', {
@@ -80,6 +81,8 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
           return standbys.keepers.get(question.project)?.status
         case 'epoch':
           return standbys.keepers.get(question.project)?.report?.newestEpoch
+        case 'age':
+          return standbys.copyAgeMs(question.project, signal)
         case 'delete':
         case 'may-delete':
           return standbys.deleteSnapshot(

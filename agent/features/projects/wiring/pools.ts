@@ -10,7 +10,7 @@ import type { Host } from '../../../contract/host.ts'
 export type PoolQuestion =
   | { readonly kind: 'support' }
   | { readonly kind: 'measure'; readonly project: string; readonly places: readonly DataPlace[] }
-  | { readonly kind: 'status' | 'epoch'; readonly project: string; readonly isUrgent?: boolean }
+  | { readonly kind: 'status' | 'epoch' | 'age'; readonly project: string; readonly isUrgent?: boolean }
   | { readonly kind: 'delete' | 'may-delete'; readonly project: string; readonly snapshot: string }
 
 /** Whether the hosts could have a pool for some data. */
@@ -78,6 +78,11 @@ export class ClusterPools {
   /** Returns the latest epoch of which a host has data of a project; null if the host does not tell. */
   epochOn(project: string, node: string, signal: AbortSignal): Promise<number | null> {
     return this.#ask<number | null>(node, { kind: 'epoch', project }, STATUS_MS, signal).catch(() => null)
+  }
+
+  /** Has a host read the age of its copy from its disk, in milliseconds; null if it has no copy. @throws ProjectError */
+  copyAgeOn(project: string, node: string, signal: AbortSignal): Promise<number | null> {
+    return this.#ask(node, { kind: 'age', project }, SLOW_MS, signal)
   }
 
   /** Deletes a snapshot on one host. @throws ProjectError if the host is away, or needs that snapshot for the next copy */

@@ -23,7 +23,6 @@ import {
 import { supportsStartInterval } from '../../../../providers/projects/runner/plan/start-interval.ts'
 import { reportingOf } from '../../../../providers/projects/runner/reporting.ts'
 import { Runner } from '../../../../providers/projects/runner/runner.ts'
-import type { Timer } from '../../../../runtime/clock.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
@@ -31,6 +30,7 @@ import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 import { FILES_SETTINGS } from '../../sources/settings.ts'
+import type { ProjectsContext } from '../api/context.ts'
 import { watchAddressRoom } from '../findings/address-room.ts'
 import { PlainCompose } from '../findings/plain-compose.ts'
 import { setUpNetworks } from '../networks/part.ts'
@@ -39,10 +39,9 @@ import { createAdmission } from './admission.ts'
 import { setUpAnchor } from './anchor.ts'
 import { createMounts } from './mounts.ts'
 import type { OwnProjectData } from './own-data.ts'
+import { setUpStartGate } from './start-gate.ts'
 import { createTraffic } from './traffic.ts'
 
-/** How long a starting agent waits for a leader before it goes by the records on its disk, which may be out of date. */
-const LEADER_WAIT_MS = 5_000
 const COMPOSE_SEARCH_MS = 10_000
 
 /** Runs the copies that the cluster gives this host, if it has `providers.docker.projects`. */
@@ -52,7 +51,7 @@ export function setUpRunning(
   images: Images,
   { local: data, host: dataHost }: Pick<OwnProjectData, 'local' | 'host'>,
   logs: LogKeeper,
-): Runner | null {
+): ({ readonly runner: Runner } & Pick<ProjectsContext, 'endBootWait'>) | null {
   const { node, client, log, clock: timers, views } = host
   const settings = optionsOf(host.config(), DOCKER_SETTINGS)
   const { containers, fence } = views
@@ -68,6 +67,8 @@ export function setUpRunning(
   watchPlainCompose(host, store, source)
   const roots = rootsOf(host)
   const admission = createAdmission(host, store, engine, settings.socket, roots)
+  const gate = setUpStartGate(host, () => runner.start())
+  const isSuperseded = (): boolean => client.status().supersededBy !== null || gate.isOutdated
   const runner: Runner = new Runner(
     { node, roots },
     {
@@ -75,7 +76,7 @@ export function setUpRunning(
       admission,
       compose: () => compose,
       hasStartInterval: () => hasStartInterval,
-      isSuperseded: () => client.status().supersededBy !== null,
+      isSuperseded,
       traffic: createTraffic(host),
       onSecretsKnown: (project) => source.remask(project),
       dependencyFacts: () => ({
@@ -130,24 +131,18 @@ export function setUpRunning(
     { retryMs: 2_000 },
     { timers, step: offer, failed: (err) => log.debug({ err }, 'cannot offer to run projects yet') },
   )
-  let waiting: Timer | null = null
-  const begin = (): void => {
-    if (waiting === null) return
-    waiting.cancel()
-    waiting = null
-    runner.start()
-  }
   const records = new Follower(
     { selector: { kind: 'prefix', prefix: store.prefixes.projects }, consistency: 'default' },
     {
       client,
       log,
+      alsoOn: (wake) => client.onStatus(() => gate.isOutdated && wake()),
       take: async (_view, _isCurrent, call) => {
         await store.projects.refresh('stale', call)
         confirmed = new Map(store.projects.values)
         clusterNetworks.peek()?.exchange.wake()
         await runner.take(confirmed)
-        begin()
+        await gate.confirmed([...confirmed.values()])
       },
     },
   )
@@ -159,18 +154,20 @@ export function setUpRunning(
       await mounts.start()
       unsubscribe = [
         followContainers(source, runner),
-        client.onStatus(({ supersededBy }) => supersededBy !== null && runner.wakeAll()),
+        client.onStatus(() => {
+          gate.statusChanged()
+          if (isSuperseded()) runner.wakeAll()
+        }),
         source.onChange(announce),
         source.onChange(() => mounts.sweep()),
       ]
-      waiting = timers.after(LEADER_WAIT_MS, begin)
+      gate.start()
       offering.start()
       reporting.start()
       await records.start()
     },
     stop: async () => {
-      waiting?.cancel()
-      waiting = null
+      gate.stop()
       for (const each of unsubscribe) each()
       await Promise.all([records.stop(), offering.stop(), reporting.stop()])
       await runner.stop()
@@ -178,7 +175,12 @@ export function setUpRunning(
       await mounts.stop()
     },
   })
-  return runner
+  const endBootWait = (): boolean => {
+    if (!gate.isWaiting || gate.isOutdated) return false
+    void gate.open()
+    return true
+  }
+  return { runner, endBootWait }
 }
 
 /** Names what plain Compose does to deployed projects. It looks at each change, because such containers may last only a moment. */

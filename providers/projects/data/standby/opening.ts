@@ -47,6 +47,10 @@ export async function requireStillHolder(
     if (latest.standby?.pool !== standby.pool || epochOf(latest) !== epochOf(project))
       throw new NotYet(`the project continues on ${dataHolderOf(latest)}`)
   }
+  // A start that began on the saved record can be overtaken by the news of a takeover.
+  const known = store.projects.values.get(name)
+  if (known?.standby?.pool === standby.pool && epochOf(known) > epochOf(project))
+    throw new NotYet(`the project continues on ${dataHolderOf(known)}`)
   // The record itself may be stale, after a restore of the cluster.
   if (standby.node !== null) {
     const epoch = await epochOn(standby.node, name, signal)

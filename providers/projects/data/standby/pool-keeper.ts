@@ -147,9 +147,7 @@ export class PoolKeeper {
   }
 
   get #copiedAtMs(): number | null {
-    const [copy, { confirmed }] = [this.pool.bestCopy(this.#project), this.pool.sync]
-    if (copy === undefined || this.#isHolder) return null
-    return confirmed?.snapshot === copy.name ? Math.floor(confirmed.wallMs) : copy.atMs
+    return this.#isHolder ? null : this.pool.copiedAtMs(this.#project)
   }
 
   async #step(stopping: AbortSignal): Promise<number> {

@@ -75,6 +75,13 @@ export class ProjectPool {
     return this.find(project.standby?.epochs.at(-1)?.base) ?? newest
   }
 
+  /** Returns when `bestCopy` was last equal to the holder's data, in milliseconds since 1970; null without a copy. */
+  copiedAtMs(project: Pick<Project, 'standby'>): number | null {
+    const [copy, { confirmed }] = [this.bestCopy(project), this.sync]
+    if (copy === undefined) return null
+    return confirmed?.snapshot === copy.name ? Math.floor(confirmed.wallMs) : copy.atMs
+  }
+
   /** Reads the contents of the pool, and then runs `work` while no other such work runs. */
   alone<T>(signal: AbortSignal, work: () => T | Promise<T>): Promise<T> {
     return this.#queue.run(async () => {

@@ -139,6 +139,19 @@ export class Standbys {
     return isSent
   }
 
+  /**
+   * Returns the age of this host's copy in milliseconds; null if it has none. A standby that boots without a quorum has no keeper, and
+   * gets none here, because a keeper would act on an unconfirmed record.
+   * @throws PoolError, DockerError
+   */
+  async copyAgeMs(name: string, signal: AbortSignal): Promise<number | null> {
+    const project = this.#with.store.projects.values.get(name)
+    if (project === undefined || !isPooled(project)) return null
+    const pool = this.keepers.get(name)?.pool ?? new ProjectPool(project.standby.pool, this.#host)
+    const atMs = await pool.alone(signal, () => pool.copiedAtMs(project))
+    return atMs === null ? null : Math.max(0, this.#host.now().wallMs - atMs)
+  }
+
   /** Returns the steps that this host takes as the target of a move of a pool. */
   stepsOf(kind: PoolMoveKind, attempt: Omit<PoolMoveAttempt, 'keeper'>): MoveSteps {
     return POOL_STEPS[kind]({ ...attempt, keeper: this.keeperOf(attempt.project) })

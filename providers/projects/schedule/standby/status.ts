@@ -74,9 +74,7 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
       ? ['alone', `${copyText(project, cluster)}, and lags`]
       : ['filling', `${node} receives a copy`]
   }
-  const byHand = cluster.survivesVoterLoss
-    ? `${node} has a current copy, and takes over on \`constellation projects takeover ${name}\``
-    : `${node} has a current copy, but with two hosts a takeover is manual and can need \`raft recover\` first`
+  const byHand = `${node} has a current copy, and takes over on \`constellation projects takeover ${name}\``
   if (project.wanted !== 'running' || standby.takeover === 'manual') return ['manual', byHand]
   if (!isAutomatic(project, cluster))
     return ['manual', `${byHand}; a third agent, even without Docker, makes that automatic`]

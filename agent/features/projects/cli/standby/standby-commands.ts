@@ -9,7 +9,7 @@ export function takeoverCommand(io: CliIo): Command {
   return forGroup(
     changing(
       'takeover',
-      'Start a project on its standby after its host has died. Writes since the last copy are missing there. While both hosts are up, use `move`, which loses nothing.',
+      'Start a project on its standby after its host has died. Writes since the last copy are missing there. In a cluster of two hosts it also regains the quorum. While both hosts are up, use `move`, which loses nothing.',
       'gitea',
       'shop/db',
     ),

@@ -1,10 +1,11 @@
-import { lasting } from '../../../../../runtime/words.ts'
 import { connect } from '../../../../cli/client-command.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { separationLines } from '../../account/separation.ts'
 import type { ProjectDetail } from '../../api/answers.ts'
 import type { StandbyDetail } from '../../api/standby-answers.ts'
+import { copyLines } from '../../takeover/lines.ts'
+import { planOf, takeOverInPair } from '../../takeover/run.ts'
 import { call, pathOf } from '../calls.ts'
 import { type AskingOptions, warnAndConfirm } from '../changes.ts'
 import { resolveGroup } from '../groups.ts'
@@ -13,20 +14,23 @@ import { watchChange } from '../watching/watch.ts'
 
 /** `projects takeover`. */
 export async function runTakeover(io: CliIo, address: string, options: AskingOptions): Promise<void> {
-  const name = await resolveGroup(io, options, address, 'with-standby')
   const api = await connect(options, io)
+  if (await takeOverInPair(io, api, address, options)) return
+  const name = await resolveGroup(io, options, address, 'with-standby')
   const { standby, mayBeStale } = await call<ProjectDetail>(api, pathOf(name))
   if (mayBeStale && standby?.node) {
-    io.note([ageLine(standby), ...quorumLines(address, standby)])
+    io.note(quorumLines(address, standby))
     throw new CliError('CLI_FAILED', 'a takeover needs a quorum, and this node has none; nothing has changed')
   }
   const post = (dryRun: boolean): Promise<ProjectDetail> =>
     call(api, pathOf(name, 'takeover'), { method: 'POST', json: { dryRun } })
   const { move, data } = await post(true)
   await warnAndConfirm(io, address, options, [
-    ...(standby ? [ageLine(standby)] : []),
-    ...(standby?.obstacle ? [`The start will probably fail: ${standby.obstacle}.`] : []),
-    `${address} starts on ${move?.to} without the writes that ${move?.from} has accepted since. Those are kept aside on ${move?.from}, and never merged.`,
+    ...copyLines(
+      { address, ageMs: standby?.ageMs ?? null, reason: standby?.obstacle },
+      move?.from ?? '',
+      move?.to ?? '',
+    ),
     ...separationLines({ data }, move?.from),
     // A holder that answers is stopped first.
     ...(move?.step === 'stopping'
@@ -39,42 +43,34 @@ export async function runTakeover(io: CliIo, address: string, options: AskingOpt
 
 /** `projects start --without-quorum`. No host can report without a quorum, so there is nothing to watch. */
 export async function runWithoutQuorum(io: CliIo, address: string, options: AskingOptions): Promise<void> {
-  const name = await resolveGroup(io, options, address, 'with-standby')
   const api = await connect(options, io)
+  const plan = await planOf(api, address.split('/')[0] ?? '', null)
+  // One of two hosts starts all its projects together, so any of its groups will do.
+  const own = plan?.groups.find(({ step }) => step === 'none')
+  const name = own?.name ?? (await resolveGroup(io, options, address, 'with-standby'))
   const { standby, mayBeStale } = await call<ProjectDetail>(api, pathOf(name))
   if (!mayBeStale)
     throw new CliError('CLI_FAILED', 'this node has a quorum', { remedy: 'leave out --without-quorum' })
-  if (standby === undefined)
+  const [holder, other] = plan ? [plan.own, plan.other] : [standby?.holder, standby?.node]
+  if (holder === undefined)
     throw new CliError('CLI_FAILED', `"${name}" has no standby; bring the other hosts back`)
-  const { holder, node } = standby
   await warnAndConfirm(io, address, options, [
-    `${holder} cannot tell whether ${node ?? 'another host'} has taken over. Go ahead only if that host is off.`,
-    `If it has taken over, ${name} runs twice, and all that is written on ${holder} is set aside when the hosts meet again.`,
+    `${holder} cannot tell whether ${other ?? 'another host'} has taken over. Go ahead only if that host is off.`,
+    `If it has taken over, ${address} runs twice, and all that is written on ${holder} is set aside when the hosts meet again.`,
+    ...(plan ? [`The other projects of ${holder} start too.`] : []),
   ])
   const project = await call<ProjectDetail>(api, pathOf(name, 'start-without-quorum'), { method: 'POST' })
   if (options.json === true) io.writeJson({ project })
   else
     io.print(
-      `${holder} starts ${name}; \`docker ps\` shows how far it is. The protection resumes with the quorum.`,
+      `${holder} starts ${address}; \`docker ps\` shows how far it is. The protection resumes with the quorum.`,
     )
-}
-
-function ageLine({ node, ageMs }: StandbyDetail): string {
-  return ageMs === null
-    ? `${node} does not say how old its copy is.`
-    : `The copy on ${node} is ${lasting(ageMs)} old.`
 }
 
 function quorumLines(name: string, { holder, node }: StandbyDetail): readonly string[] {
   return [
-    'If you can, bring back the hosts that `constellation status` names. That loses nothing.',
-    `Otherwise make sure that they are off, and give ${node} a quorum of its own. Run on ${node}:`,
-    '  sudo systemctl stop constellation',
-    '  sudo -u constellation constellation raft recover --data-dir /var/lib/constellation',
-    '  (repeat that command with the --confirm option that it prints)',
-    '  sudo systemctl start constellation',
-    '  (wait half a minute)',
-    `  sudo constellation projects takeover ${name}`,
-    `If ${holder} returns, run \`constellation invite\` on ${node}, and on ${holder} the printed command with --replace.`,
+    'Check the network of this host: the others may have a quorum, and work on. Otherwise bring back the hosts that `constellation status` names.',
+    `If only ${holder} is left, run \`sudo constellation projects start ${name} --without-quorum\` there.`,
+    `If most hosts are lost for good, follow \`constellation raft recover --help\` on ${node}, and then repeat this command.`,
   ]
 }

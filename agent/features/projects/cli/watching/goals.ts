@@ -127,7 +127,7 @@ function removal(name: string): WatchGoal {
 }
 
 /** The copies that are wanted run, and no other. */
-function settled({ summary: asked }: ProjectDetail): WatchGoal {
+export function settled({ summary: asked }: ProjectDetail): WatchGoal {
   return (project) => {
     if (project === null) return REMOVED
     const { summary } = project

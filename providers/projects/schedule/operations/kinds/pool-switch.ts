@@ -29,6 +29,12 @@ import { endMove } from '../../way-back.ts'
 import type { Abort } from '../rules.ts'
 
 /**
+ * The only voter of two hosts can begin epochs while it is cut off, as by a restore. A takeover skips this many numbers, so that those
+ * epochs count as ended when that host returns, and their snapshots are never taken for copies of the present data.
+ */
+const PAIR_EPOCH_STEP = 100
+
+/**
  * Returns the record in which the target holds a new epoch. A former holder becomes the standby, unless a user has chosen a third host.
  * A conversion out of the pool removes the standby instead, and a report without an epoch aborts the operation.
  */
@@ -64,7 +70,8 @@ export function switched(project: PooledProject, move: Move, report: MoveReport,
   const reported = [...cluster.poolsOf(project.name).keys()].map(
     (node) => poolReportOf(project, node, cluster)?.newestEpoch ?? 0,
   )
-  const number = Math.max(report.epoch.number, epochOf(project) + 1, ...reported.map((epoch) => epoch + 1))
+  const step = cluster.pair && move.kind === 'forced-takeover' ? PAIR_EPOCH_STEP : 1
+  const number = Math.max(report.epoch.number, epochOf(project) + step, ...reported.map((epoch) => epoch + 1))
   const { current } = project
   const versions = replaced &&
     current !== null &&

@@ -8,7 +8,7 @@ import { type DataSurvey, surveyOf } from '../../../../../providers/projects/dat
 import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
 import type { PoolReport } from '../../../../../providers/projects/model/standby.ts'
 import { ProjectStore } from '../../../../../providers/projects/model/store.ts'
-import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
+import type { HostPair, Node } from '../../../../../providers/projects/schedule/cluster.ts'
 import { SourceError } from '../../../../../providers/sources/errors.ts'
 import { SourceRecords } from '../../../../../providers/sources/records.ts'
 import { Listeners } from '../../../../../runtime/listeners.ts'
@@ -67,6 +67,7 @@ export function projectsOver(client: ConsensusClient) {
     levels: [] as number[],
     survivesVoterLoss: true,
     neededVoters: [] as string[],
+    pair: undefined as HostPair | undefined,
     dataBytes: 0,
     /** What hosts have of projects, and which hosts do not tell. */
     account: { inventories: [], silent: [] } as Inventories,
@@ -132,6 +133,7 @@ export function projectsOver(client: ConsensusClient) {
       isSettled: true,
       survivesVoterLoss: world.survivesVoterLoss,
       neededVoters: world.neededVoters,
+      pair: world.pair,
       undoesFailedStarts: world.older === null,
       poolsOf: () => new Map(world.poolReports.map((each) => [each.node, each])),
       projects: [...store.projects.values.values()],
@@ -176,6 +178,7 @@ export function projectsOver(client: ConsensusClient) {
         obstacles: new Map(Object.entries(world.obstacles)),
       }),
       statusOf: async (_project, node) => world.pools[node] ?? null,
+      copyAgeOn: async (_project, node) => world.pools[node]?.ageMs ?? null,
       async deleteSnapshot(_project, node, snapshot, _signal, isDryRun) {
         if (isDryRun) return
         const pool = world.pools[node]
@@ -202,6 +205,11 @@ export function projectsOver(client: ConsensusClient) {
     imageCheck: () => world.imageCheck,
     observe: async () => world.observation,
     ownCopyOf: () => world.ownCopy,
+    endBootWait() {
+      const wasWaiting = world.pair?.isWaiting === true
+      world.pair &&= { ...world.pair, isWaiting: false }
+      return wasWaiting
+    },
     node: 'n1',
     projectHosts: () => world.projectHosts,
     sources: {

@@ -77,7 +77,9 @@ t.test('without access control only root changes anything', async (t) => {
     `PUT ${SHOP}`,
     `DELETE ${SHOP}`,
     `DELETE ${SHOP}/snapshots/a`,
-    ...[...VERBS, 'takeover', 'restore', 'start-without-quorum'].map((verb) => `POST ${SHOP}/${verb}`),
+    ...[...VERBS, 'takeover', 'takeover-plan', 'restore', 'start-without-quorum'].map(
+      (verb) => `POST ${SHOP}/${verb}`,
+    ),
     'PUT /api/v1/secrets/a',
     'POST /api/v1/secrets/a',
     'DELETE /api/v1/secrets/a',

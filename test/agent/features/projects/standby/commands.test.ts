@@ -40,7 +40,10 @@ t.test('takeover states the age and the risk, and asks', async (t) => {
   t.match((await cli('projects takeover shop')).err, /7 min old.*n1 is off.*--yes/s)
   t.equal(record().move, null)
   consensus.leader = null
-  t.match(await cli('projects takeover shop --yes'), { code: 1, err: /7 min old.*Run on n2.*raft recover/s })
+  t.match(await cli('projects takeover shop --yes'), {
+    code: 1,
+    err: /bring back.*lost for good.*raft recover.*needs a quorum/s,
+  })
   t.match((await cli('projects shop')).out, /waiting: a takeover needs a quorum/)
   consensus.leader = 'peer-1'
   t.match(await cli('projects takeover shop --yes -d'), { code: 0 })

@@ -28,7 +28,7 @@ t.test('the plan says whether a project survives its host, and at what cost', as
   world.survivesVoterLoss = false
   t.match(
     (await deploy('--dry-run --verbose --standby')).out,
-    /by hand; .*can need `raft recover` first.*third agent.*keeps running without a quorum/s,
+    /by hand; .*when you run `constellation projects takeover shop`.*third agent.*keeps running without a quorum/s,
   )
   t.same(world.levels, [])
 })

@@ -23,8 +23,8 @@ export function poolWith(snapshots: readonly string[], more: Partial<PoolStatus>
 }
 
 /** The real commands against the real routes. A test plays the scheduler and the hosts. */
-export async function site(t: Test) {
-  const server = await projectServer(t)
+export async function site(t: Test, more: Parameters<typeof projectServer>[1] = {}) {
+  const server = await projectServer(t, more)
   const { root, world, record } = server
   const folder = t.testdir()
   const env = { CONSTELLATION_HTTP_ADDR: `unix://${root.socketPath}`, HOME: folder }

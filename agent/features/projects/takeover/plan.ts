@@ -1,0 +1,58 @@
+import { presentGroups } from '../../../../providers/projects/groups/summary.ts'
+import { addressOf, groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
+import { isOnlyOn } from '../../../../providers/projects/model/mode.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isVerification } from '../../../../providers/projects/model/record.ts'
+import { requireNotRemoved } from '../../../../providers/projects/schedule/checks.ts'
+import { nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { whyUnfitStandby } from '../../../../providers/projects/schedule/fitness.ts'
+import { mayRescue, rescueOf } from '../../../../providers/projects/schedule/standby/rescue.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { GroupRescue, TakeoverPlan } from '../api/standby-answers.ts'
+
+/**
+ * Says what this host would do to go on with a project without the other of two hosts; null in any other cluster, and while both work together.
+ * @throws ProjectError if the project is removed, or if this host cannot read its pool
+ */
+export async function takeoverPlan(
+  context: ProjectsContext,
+  project: Project,
+  { hasQuorum, signal }: { readonly hasQuorum: boolean; readonly signal: AbortSignal },
+): Promise<TakeoverPlan | null> {
+  const cluster = context.clusterOf()
+  const { pair } = cluster
+  if (pair === undefined || (hasQuorum && nodeOf(cluster, pair.other)?.isAlive)) return null
+  requireNotRemoved(project)
+  const { own, other } = pair
+  const outline = (record: Project): GroupRescue => ({
+    name: record.name,
+    address: addressOf(record),
+    isReady: mayRescue(record, pair, cluster),
+    ...rescueOf(record, pair, cluster),
+    ...(record.move && { moveId: record.move.id }),
+  })
+  const checked = async (record: Project): Promise<GroupRescue> => {
+    const group = outline(record)
+    if (group.step !== 'takeover') return group
+    // The report about the pool is as old as the last quorum, so only the disk can tell.
+    const ageMs = await context.pools.copyAgeOn(record.name, own, signal)
+    if (ageMs === null) return { ...group, step: 'impossible', reason: `${own} has no copy of its data` }
+    const reason = whyUnfitStandby(record, own, cluster)
+    return { ...group, ageMs, ...(reason !== null && { reason }) }
+  }
+  const groups = presentGroups(groupsOf(projectOf(project), cluster.projects))
+  const others = cluster.projects.filter(
+    (each) =>
+      !groups.includes(each) && each.wanted === 'running' && !isVerification(each) && isOnlyOn(each, other),
+  )
+  // A host that leads without word from the other may have missed a takeover of the cluster, which would later undo this one.
+  const isUnconfirmed = context.client.status().pair?.standing === 'unconfirmed'
+  const needsQuorum = !hasQuorum || (isUnconfirmed && groups.some((each) => isOnlyOn(each, other)))
+  return {
+    own,
+    other,
+    needsQuorum,
+    groups: await Promise.all(groups.map(checked)),
+    others: others.map(outline),
+  }
+}

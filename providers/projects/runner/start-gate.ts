@@ -1,0 +1,123 @@
+import type { Logger } from 'pino'
+import type { ConsensusClient } from '../../../consensus/client.ts'
+import { replaceFile } from '../../../runtime/atomic-file.ts'
+import type { Timer, Timers } from '../../../runtime/clock.ts'
+import { readOrEmpty } from '../../../runtime/read.ts'
+import { modeOf } from '../model/mode.ts'
+import type { Project } from '../model/project.ts'
+
+/** How long a starting agent waits for a leader before it goes by the records on its disk, which may be out of date. */
+const LEADER_WAIT_MS = 5_000
+
+interface StartGateOptions {
+  /** Stores the boot in which the runner has last started. It is empty or missing while no project could be taken over. */
+  readonly file: string
+  /** Null where boots cannot be told apart. Each start of the agent then counts as a boot. */
+  readonly bootId: string | null
+  /** Returns the setting `projects.boot_wait`, which may be infinite. */
+  readonly bootWaitMs: () => number
+}
+
+interface StartGateCollaborators {
+  readonly client: Pick<ConsensusClient, 'status'>
+  readonly timers: Timers
+  readonly log: Logger
+  /** Tells whether the mesh port of the other of two hosts takes connections. Never rejects. */
+  readonly isOtherHostOn: () => Promise<boolean>
+  /** Starts the runner. */
+  readonly onOpen: () => void
+}
+
+/**
+ * Decides when the runner may act on its saved records. In a cluster of two no lease protects a project, and the other host may have
+ * taken it over while this host was off. So after a boot the runner waits much longer for a leader than after a restart of the agent.
+ */
+export class StartGate {
+  readonly #options: StartGateOptions
+  readonly #with: StartGateCollaborators
+  #stored: string
+  #isClosed = false
+  #timer: Timer | null = null
+  #isOutdated = false
+
+  constructor(options: StartGateOptions, collaborators: StartGateCollaborators) {
+    this.#options = options
+    this.#with = collaborators
+    this.#stored = readOrEmpty(options.file)
+  }
+
+  /** Whether the runner has not started since the boot, and has a project that could have been taken over. */
+  get isFirstStart(): boolean {
+    return this.#stored !== '' && this.#stored !== this.#options.bootId
+  }
+
+  /** Whether the runner is waiting for the other of two hosts. */
+  get isWaiting(): boolean {
+    return this.#isClosed && this.isFirstStart && this.#with.client.status().pair !== undefined
+  }
+
+  /** Whether the other host has taken over the cluster, and the runner has not received the records of that host yet. */
+  get isOutdated(): boolean {
+    return this.#isOutdated
+  }
+
+  start(): void {
+    const { timers } = this.#with
+    this.#isClosed = true
+    this.statusChanged()
+    this.#timer = timers.after(LEADER_WAIT_MS, () => {
+      if (this.isWaiting) this.#openAfter(this.#options.bootWaitMs() - LEADER_WAIT_MS)
+      else void this.open()
+    })
+  }
+
+  stop(): void {
+    this.#isClosed = false
+    this.#timer?.cancel()
+  }
+
+  /** Call it when the status of consensus has changed. */
+  statusChanged(): void {
+    this.#isOutdated ||= this.#isReturning
+  }
+
+  /** Call it once the runner has records that a leader has confirmed. Never rejects. */
+  confirmed(records: readonly Project[]): Promise<void> {
+    this.#isOutdated = this.#isReturning
+    return this.open(records.some((each) => each.standby !== undefined || modeOf(each).isGuarded))
+  }
+
+  /** Starts the runner unless it runs, and resolves when a restart of the agent in this boot would not wait again. Never rejects. */
+  async open(mayBeTakenOver = this.#stored !== ''): Promise<void> {
+    const { file, bootId } = this.#options
+    if (this.#isClosed) {
+      this.stop()
+      this.#with.onOpen()
+    }
+    const [before, wanted] = [this.#stored, mayBeTakenOver ? (bootId ?? 'unknown') : '']
+    if (wanted === before) return
+    this.#stored = wanted
+    await replaceFile(file, wanted).catch((err) => {
+      this.#stored = before
+      this.#with.log.warn({ err }, 'cannot store whether this host must wait for the other after a boot')
+    })
+  }
+
+  #openAfter(delayMs: number): void {
+    const { timers, isOtherHostOn, log } = this.#with
+    if (!Number.isFinite(delayMs)) return
+    this.#timer = timers.after(delayMs, async () => {
+      const isOn = await isOtherHostOn()
+      if (!this.#isClosed) return
+      if (!isOn) return this.open()
+      log.warn(
+        'no project starts, because the other host is on and confirms nothing; it may have revoked this host',
+      )
+      this.#openAfter(this.#options.bootWaitMs())
+    })
+  }
+
+  get #isReturning(): boolean {
+    return this.#with.client.status().pair?.standing === 'returning'
+  }
+}

@@ -1,0 +1,53 @@
+/* What `projects takeover` does for a record in a cluster of two hosts, on the host that is left. */
+
+import { ProjectError } from '../../model/errors.ts'
+import { isOnlyOn, modeOf } from '../../model/mode.ts'
+import { operationOf } from '../../model/operation.ts'
+import { isPooled } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { type Cluster, type HostPair, isLost } from '../cluster.ts'
+import { moved } from '../move-command.ts'
+import { whyUnreadable } from '../unreadable.ts'
+import { takenOver } from './commands.ts'
+
+/**
+ * `none`: the record does not need the other host. `placing`: the scheduler replaces the copy once there is a quorum. `takeover` and
+ * `move`: that command brings the record here. `under-way`: such a command has been given.
+ */
+export type Rescue =
+  | { readonly step: 'none' | 'placing' | 'takeover' | 'move' | 'under-way' }
+  | { readonly step: 'impossible'; readonly reason: string }
+
+/** Tries the commands on the cluster as it will be once the other host counts as lost. It needs no leader, and changes nothing. */
+export function rescueOf(record: Project, { own, other }: HostPair, cluster: Cluster): Rescue {
+  if (isUnderWay(record, { own, other })) return { step: 'under-way' }
+  if (!isOnlyOn(record, other)) return { step: 'none' }
+  const lack = whyUnreadable(record, record.current, cluster)
+  if (lack !== null) return { step: 'impossible', reason: lack }
+  if (modeOf(record).isRelocatable) return { step: 'placing' }
+  const nodes = cluster.nodes.map((node) =>
+    node.name === other ? ({ ...node, status: 'lost', isAlive: false } as const) : node,
+  )
+  // The scheduler ends an operation whose host is lost.
+  const idle: Project = { ...record, move: null }
+  const alone = { ...cluster, nodes, isSettled: true }
+  try {
+    if (isPooled(record)) takenOver(idle, 'trial', alone)
+    else moved(idle, { id: 'trial', to: own }, alone)
+    return { step: isPooled(record) ? 'takeover' : 'move' }
+  } catch (error) {
+    if (error instanceof ProjectError) return { step: 'impossible', reason: error.message }
+    throw error
+  }
+}
+
+/** Tells whether the scheduler has given the other host up, and has ended the operation in which that host took part. */
+export function mayRescue(record: Project, pair: HostPair, cluster: Cluster): boolean {
+  const isBusy = [record.move?.from, record.move?.to].includes(pair.other) && !isUnderWay(record, pair)
+  return !isBusy && (!isOnlyOn(record, pair.other) || isLost(cluster, pair.other))
+}
+
+function isUnderWay({ move }: Project, { own, other }: HostPair): boolean {
+  if (move?.from !== other || move.to !== own) return false
+  return move.step === 'starting' || (move.step === 'copying' && operationOf(move) === 'takeover')
+}
