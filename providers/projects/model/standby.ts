@@ -10,6 +10,7 @@
  *   compare-and-set records the new epoch and holder. A takeover from a lost holder skips the first two steps.
  * - The standby tries regularly whether it could start the project (`runner/fitness/`). An obstacle disarms the project.
  * - While the project is armed, it runs under its lease and the guard (`providers/guard`), and the end of the lease starts a takeover.
+ * - Two hosts are never armed. A user takes over (`schedule/standby/rescue.ts`), and a host waits after its boot (`runner/start-gate.ts`).
  *
  * Invariants
  * - An epoch has one holder, and a host starts containers only on the subvolume of the record's epoch.

@@ -113,6 +113,11 @@ export class Invariants {
       demand(dataHolderOf(project) === dataHolderOf(before), 'the holder changes without a move')
   }
 
+  /** A user says that a host is off, whatever epoch it has reached. */
+  vouchFor({ keeper }: StandbyHost): void {
+    for (const volume of keeper.poolOf(this.#model.record).live.values()) this.#vouched.add(volume)
+  }
+
   /** Call it when a host has lost its disk. */
   forget(lost: StandbyHost): void {
     for (const [volume, { host }] of this.#left) if (host === lost) this.#left.delete(volume)

@@ -52,6 +52,8 @@ export class StandbyModel {
   project: Project | null = null
   others: readonly Project[] = []
   hasQuorum = true
+  /** Null if all hosts vote. */
+  onlyVoter: StandbyHost | null = null
   nowMs = 0
   /** How often a record, a report or the holder of the lease has changed. */
   commits = 0
@@ -112,6 +114,9 @@ export class StandbyModel {
       ),
       isSettled: this.#presence.isSettled(this.nowMs),
       survivesVoterLoss: this.hosts.length >= 3,
+      ...(this.onlyVoter && {
+        pair: { own: this.onlyVoter.name, other: this.onlyVoter.name === 'n1' ? 'n2' : 'n1' },
+      }),
       undoesFailedStarts: true,
       projects: [...this.others, ...(this.project === null ? [] : [this.project])],
       secrets: new Map(),
@@ -166,13 +171,42 @@ export class StandbyModel {
     // A host that goes from one fault to the next has been silent all along.
     if (host.isReachable || condition === 'up') host.conditionSinceMs = this.nowMs
     host.condition = condition
-    const hadQuorum = this.hasQuorum
-    this.hasQuorum = this.hosts.filter((each) => each.condition === 'up').length > this.hosts.length / 2
     if (this.hosts.every((each) => each.condition === 'off')) {
       this.#presence = new Presence()
       for (const each of this.hosts) each.isMember = false
     }
     host.isMember ||= host.isReachable
+    return this.#countVotes()
+  }
+
+  /** Makes one of two hosts the only voter, as `join` and a takeover of the cluster do. */
+  giveOnlyVote(host: StandbyHost): this {
+    this.onlyVoter = host
+    return this.#countVotes()
+  }
+
+  /** Returns the function that puts the replicated state back to what it is now. */
+  checkpoint(): () => void {
+    const [project, move, reports, pools] = [
+      this.project,
+      this.#move,
+      new Map(this.#reports),
+      new Map(this.pools),
+    ]
+    return () => {
+      this.project = project
+      this.#move = move
+      for (const { name } of this.hosts) {
+        this.#put(this.#reports, name, reports.get(name))
+        this.#put(this.pools, name, pools.get(name))
+      }
+    }
+  }
+
+  #countVotes(): this {
+    const hadQuorum = this.hasQuorum
+    const voters = this.onlyVoter ? [this.onlyVoter] : this.hosts
+    this.hasQuorum = voters.filter((each) => each.condition === 'up').length > voters.length / 2
     this.#presence.seeLeader(this.hasQuorum, this.nowMs)
     return this.hasQuorum && !hadQuorum ? this.newLeader() : this
   }

@@ -5,7 +5,7 @@ import { registerHooks } from 'node:module'
 import t from 'tap'
 import { mutate } from '../../../../sim/mutant-runs.ts'
 import { STANDBY_MUTANTS, type StandbyMutant } from './mutants.ts'
-import { StandbySimulation as SoundSimulation } from './simulation.ts'
+import * as sound from './simulation.ts'
 
 const SCHEDULE = new URL('../../../../../providers/projects/schedule/', import.meta.url)
 const SEEDS_MAX = 400
@@ -34,12 +34,13 @@ t.setTimeout(600_000)
 
 t.test('the simulation finds each bug that is put into the scheduler', { timeout: 600_000 }, async (t) => {
   for (const [index, mutant] of STANDBY_MUTANTS.entries()) {
-    const { StandbySimulation } = await simulationWith(mutant, `?${index}`)
+    const { simulation = 'StandbySimulation' } = mutant
+    const flawed = await simulationWith(mutant, `?${index}`)
     let found: string | null = null
     for (let seed = mutant.seed; found === null && seed < mutant.seed + SEEDS_MAX; seed++) {
-      const violation = new StandbySimulation(seed).run()
+      const violation = new flawed[simulation](seed).run()
       // A seed that also fails without the bug has found something else.
-      if (violation !== null && new SoundSimulation(seed).run() === null)
+      if (violation !== null && new sound[simulation](seed).run() === null)
         found = `seed ${seed}: ${violation.split('\n', 1)[0]}`
     }
     t.ok(found, `${mutant.sentence}: ${found}`)

@@ -8,6 +8,8 @@ export interface StandbyMutant {
   readonly to: string
   /** The search begins with this seed. One that finds the bug saves time for as long as the code and the model stay as they are. */
   readonly seed: number
+  /** The simulation that finds it, if not the usual one. */
+  readonly simulation?: 'TwoHostSimulation'
 }
 
 export const STANDBY_MUTANTS: readonly StandbyMutant[] = [
@@ -45,6 +47,22 @@ export const STANDBY_MUTANTS: readonly StandbyMutant[] = [
     from: "standby.state === 'declined' && leaseHolder === copy.node",
     to: 'false',
     seed: 66,
+  },
+  {
+    sentence: 'one of two hosts takes over with an epoch that the other may have used',
+    file: 'operations/kinds/pool-switch.ts',
+    from: 'epochOf(project) + step',
+    to: 'epochOf(project) + 1',
+    seed: 0,
+    simulation: 'TwoHostSimulation',
+  },
+  {
+    sentence: 'an operation of the lost host bars the takeover by the other of two',
+    file: 'standby/rescue.ts',
+    from: '{ ...record, move: null }',
+    to: 'record',
+    seed: 0,
+    simulation: 'TwoHostSimulation',
   },
   {
     sentence: 'two hosts are armed',

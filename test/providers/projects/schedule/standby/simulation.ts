@@ -18,6 +18,7 @@ import { StandbyViolation } from './invariants.ts'
 import { StandbyModel } from './model.ts'
 import { shutDown, shutDownAll } from './shutdowns.ts'
 import { blackOut, failNextStart, heal, killHolder, loseDisk, repair } from './trials.ts'
+import { playTwoHosts } from './two-hosts.ts'
 
 const SIZES = [3, 4, 3, 5, 2]
 const EVENTS = 24
@@ -34,24 +35,27 @@ export class StandbySimulation {
   readonly #backups: ModelBackup[] | null
   readonly #hasShutdowns: boolean
 
-  constructor(seed: number, hasBackups = false) {
+  constructor(seed: number, hasBackups = false, size = SIZES[seed % SIZES.length]) {
     this.#hasShutdowns = seed >= FIRST_SEED_WITH_SHUTDOWNS
     this.#backups = hasBackups ? [] : null
-    this.model = new StandbyModel(SIZES[seed % SIZES.length], seededRandom(seed))
+    this.model = new StandbyModel(size, seededRandom(seed))
   }
 
   /** Returns the first invariant that breaks, followed by the lines of what led there; null if none does. */
   run(): string | null {
     const { model } = this
     try {
-      this.disturb(EVENTS)
-      heal(model)
+      this.play()
       return null
     } catch (error) {
       if (!(error instanceof StandbyViolation)) throw error
       const record = JSON.stringify({ ...model.project, versions: undefined, outcomes: undefined })
       return [error.message, ...model.invariants.history, `${model.nowMs / 1000} s: ${record}`].join('\n')
     }
+  }
+
+  protected play(): void {
+    heal(this.disturb(EVENTS))
   }
 
   /** Plays random commands and faults, and leaves the model as they have left it. */
@@ -183,5 +187,16 @@ export class StandbySimulation {
       ),
       ...(isRemovable && { remove: run((old, cluster) => removed(old, { withData: false }, cluster)) }),
     }
+  }
+}
+
+/** The takeovers of `two-hosts.ts`. */
+export class TwoHostSimulation extends StandbySimulation {
+  constructor(seed: number) {
+    super(seed, false, 2)
+  }
+
+  protected override play(): void {
+    playTwoHosts(this.model)
   }
 }
