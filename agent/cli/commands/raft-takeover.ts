@@ -6,6 +6,17 @@ import type { CliIo } from '../io.ts'
 
 const TAKEOVER_MS = 60_000
 
+export const FORCE_OPTION = [
+  '--force',
+  'with two hosts: go ahead although the address of the other host refuses connections',
+] as const
+
+/** The options of the commands that take the cluster over. */
+export interface TakeoverOptions extends ClientOptions {
+  readonly yes?: boolean
+  readonly force?: boolean
+}
+
 /** `constellation raft takeover`: regains the quorum on the remaining host of two. */
 export function raftTakeoverCommand(io: CliIo): Command {
   return clientCommand(
@@ -14,10 +25,11 @@ export function raftTakeoverCommand(io: CliIo): Command {
     ['constellation raft takeover'],
   )
     .option('-y, --yes', 'do not ask first')
+    .option(...FORCE_OPTION)
     .option('--json', 'print the API response as JSON')
-    .action(async (options: ClientOptions & { readonly yes?: boolean }) => {
+    .action(async (options: TakeoverOptions) => {
       const api = await connect(options, io)
-      const checked = await takeOverCluster(api, { dryRun: true })
+      const checked = await takeOverCluster(api, { ...options, dryRun: true })
       const { other, needed } = checked
       const risks = [
         clusterRiskLine(other),
@@ -25,7 +37,7 @@ export function raftTakeoverCommand(io: CliIo): Command {
       ]
       if (needed && options.yes === true) io.note(risks)
       else if (needed) await (await import('../setup/dialogue.ts')).confirmByName(io, other, risks)
-      const result = needed ? await takeOverCluster(api, { dryRun: false }) : checked
+      const result = needed ? await takeOverCluster(api, { ...options, dryRun: false }) : checked
       if (options.json === true) io.writeJson(result)
       else
         io.print(
@@ -35,10 +47,13 @@ export function raftTakeoverCommand(io: CliIo): Command {
 }
 
 /** Makes the agent's host the only voter, or only checks that it could be. @throws CliError with the agent's refusal */
-export async function takeOverCluster(api: ApiClient, json: { readonly dryRun: boolean }): Promise<Takeover> {
+export async function takeOverCluster(
+  api: ApiClient,
+  { dryRun, force }: { readonly dryRun: boolean; readonly force?: boolean },
+): Promise<Takeover> {
   return (await api.expectJson('/api/v1/raft/takeover', {
     method: 'POST',
-    json,
+    json: { dryRun, force },
     timeoutMs: TAKEOVER_MS,
   })) as Takeover
 }

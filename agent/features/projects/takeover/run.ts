@@ -2,7 +2,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ApiClient } from '../../../cli/api-client.ts'
-import { clusterRiskLine, takeOverCluster } from '../../../cli/commands/raft-takeover.ts'
+import {
+  clusterRiskLine,
+  type TakeoverOptions,
+  takeOverCluster,
+} from '../../../cli/commands/raft-takeover.ts'
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { ProjectDetail } from '../api/answers.ts'
@@ -27,7 +31,7 @@ export async function takeOverInPair(
   io: CliIo,
   api: ApiClient,
   address: string,
-  options: AskingOptions,
+  options: AskingOptions & TakeoverOptions,
 ): Promise<boolean> {
   const [name = '', service] = address.split('/')
   const only = service === undefined ? null : await resolveGroup(io, options, address, 'with-standby')
@@ -35,17 +39,18 @@ export async function takeOverInPair(
   if (first === null) return false
   const { own, other, needsQuorum, groups } = first
   const tell = (line: string): void => (options.json === true ? io.note(line) : io.print(line))
-  if (needsQuorum) await takeOverCluster(api, { dryRun: true })
+  if (needsQuorum) await takeOverCluster(api, { ...options, dryRun: true })
+  else if (groups.some(needsCommand) && options.force !== true) await requireSilence(api)
   requirePossible(first)
   if (needsQuorum || groups.some(needsCommand))
     await warnAndConfirm(io, address, options, [
       ...riskLines(first, await call<ProjectDetail>(api, pathOf(name))),
       ...(needsQuorum ? [clusterRiskLine(other)] : []),
-      `Make sure that ${other} is off. If it is only cut off, or only its agent has stopped, ${address} may run twice until the hosts meet again.`,
+      `Make sure that ${other} is off. If it is only cut off, ${address} may run twice until the hosts meet again.`,
     ])
   if (needsQuorum) {
     tell(`${own} takes over the cluster`)
-    await takeOverCluster(api, { dryRun: false })
+    await takeOverCluster(api, { ...options, dryRun: false })
   }
   if (groups.some(({ isReady }) => !isReady)) tell(`waiting until ${other} counts as lost`)
   const plan = await readyPlan(() => planOf(api, name, only), other)
@@ -79,6 +84,19 @@ export async function planOf(
     each.name === only ? 'named' : 'rest',
   )
   return { ...plan, groups: named, others: [...rest, ...plan.others] }
+}
+
+/** Has the agent probe the other host. A host with the quorum needs no takeover of the cluster, so the caller need not have that right. */
+async function requireSilence(api: ApiClient): Promise<void> {
+  try {
+    await takeOverCluster(api, { dryRun: true })
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error
+    if (error.code !== 'CLI_DENIED')
+      throw new CliError('CLI_FAILED', error.message, {
+        remedy: 'if the other host runs no containers, add --force',
+      })
+  }
 }
 
 function needsCommand({ step }: GroupRescue): boolean {

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { nonEmpty } from '../../../../cli/argument-values.ts'
+import { FORCE_OPTION } from '../../../../cli/commands/raft-takeover.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { about, changing, forGroup, JSON_OPTION, YES_OPTION } from '../about.ts'
 import type { AskingOptions } from '../changes.ts'
@@ -15,6 +16,7 @@ export function takeoverCommand(io: CliIo): Command {
     ),
   )
     .option(...YES_OPTION)
+    .option(...FORCE_OPTION)
     .action(async (name: string, options: AskingOptions) =>
       (await import('./takeover.ts')).runTakeover(io, name, options),
     )

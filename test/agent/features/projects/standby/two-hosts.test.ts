@@ -113,3 +113,13 @@ t.test('a holder without the vote starts at once on a command, and can regain th
   t.match(await cli(`${TAKEOVER} --yes`), { code: 0, err: /shop stays on n1/, out: /Done/ })
   t.same([raft.takeovers, record().move], [1, null])
 })
+
+t.test('a host with the vote also refuses while the other host is on', async (t) => {
+  const { protect, cli, lose, raft, record } = await pair(t)
+  await protect()
+  lose('n1')
+  raft.refusal = 'n1 is on'
+  t.match([await cli(`${TAKEOVER} --yes -d`), record().move], [{ code: 1, err: /n1 is on/ }, null])
+  t.match([await cli(`${TAKEOVER} --yes -d --force`), record().move?.to], [{ code: 0 }, 'n2'])
+  t.equal(raft.takeovers, 0)
+})

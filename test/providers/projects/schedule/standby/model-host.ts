@@ -130,7 +130,9 @@ export class StandbyHost {
     const isAsked =
       this.#assignment?.role === 'spare' && project?.wanted === 'running' && project.current !== null
     this.#fitness = isAsked ? (this.#fitness ?? { version: null, obstacle: null }) : undefined
-    if (this.#assignment?.generation === before?.generation) return
+    // As in `taskOf`, the version counts too: two hosts that were apart may have used the same generation.
+    if (this.#assignment?.generation === before?.generation && this.#assignment?.version === before?.version)
+      return
     this.isLeaseWaived = false
     this.#lacksData = false
     this.#isFenced ||= this.isLeaseRequired

@@ -5,9 +5,10 @@ import { registerHooks } from 'node:module'
 import t from 'tap'
 import { mutate } from '../../../../sim/mutant-runs.ts'
 import { STANDBY_MUTANTS, type StandbyMutant } from './mutants.ts'
-import * as sound from './simulation.ts'
+import { StandbySimulation, TwoHostSimulation } from './simulation.ts'
 
 const SCHEDULE = new URL('../../../../../providers/projects/schedule/', import.meta.url)
+const SOUND = { StandbySimulation, TwoHostSimulation }
 const SEEDS_MAX = 400
 
 /** Loads the simulation and the scheduler once more, with a bug. The query keeps these modules apart from the sound ones. */
@@ -40,7 +41,7 @@ t.test('the simulation finds each bug that is put into the scheduler', { timeout
     for (let seed = mutant.seed; found === null && seed < mutant.seed + SEEDS_MAX; seed++) {
       const violation = new flawed[simulation](seed).run()
       // A seed that also fails without the bug has found something else.
-      if (violation !== null && new sound[simulation](seed).run() === null)
+      if (violation !== null && new SOUND[simulation](seed).run() === null)
         found = `seed ${seed}: ${violation.split('\n', 1)[0]}`
     }
     t.ok(found, `${mutant.sentence}: ${found}`)
