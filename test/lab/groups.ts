@@ -6,6 +6,7 @@ import { REPLACE } from './ordinary/replace.ts'
 import { SHUTDOWN } from './ordinary/shutdown.ts'
 import { SLOW } from './ordinary/slow.ts'
 import { TRUTH } from './ordinary/truth.ts'
+import { TWO_HOSTS, TWO_HOSTS_BOOTS } from './ordinary/two-hosts.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
 import { README } from './readme/scenes.ts'
 import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
@@ -26,6 +27,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { name: SHUTDOWN.name, what: SHUTDOWN.what, groups: [SHUTDOWN] },
   { ...SPLIT, groups: SPLIT_GROUPS },
   { ...DAILY, groups: DAILY_GROUPS },
+  ...[TWO_HOSTS, TWO_HOSTS_BOOTS].map((group) => ({ name: group.name, what: group.what, groups: [group] })),
   { ...TRUST, groups: TRUST_GROUPS },
   { name: TRUTH.name, what: TRUTH.what, groups: [TRUTH] },
   { ...BACKUP, groups: BACKUP_GROUPS },

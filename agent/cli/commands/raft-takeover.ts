@@ -8,7 +8,7 @@ const TAKEOVER_MS = 60_000
 
 export const FORCE_OPTION = [
   '--force',
-  'with two hosts: go ahead although the address of the other host refuses connections',
+  'with two hosts: go ahead although something answers at the address of the other host',
 ] as const
 
 /** The options of the commands that take the cluster over. */
@@ -60,5 +60,5 @@ export async function takeOverCluster(
 
 /** Says what a takeover of the cluster gives up. */
 export function clusterRiskLine(other: string): string {
-  return `The cluster goes on without the changes that only ${other} has, such as a deploy or a takeover since the hosts last met.`
+  return `The cluster goes on without the changes that only ${other} has, such as a recent deploy. If ${other} has itself taken over since the hosts last met, that is undone, and its writes stay unused there.`
 }

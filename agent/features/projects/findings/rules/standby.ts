@@ -1,4 +1,4 @@
-import { dataHolderOf, isPooled } from '../../../../../providers/projects/model/pooled.ts'
+import { dataHolderOf, epochOf, isPooled } from '../../../../../providers/projects/model/pooled.ts'
 import { isRemoved } from '../../../../../providers/projects/model/record.ts'
 import type { PoolReport } from '../../../../../providers/projects/model/standby.ts'
 import {
@@ -53,6 +53,11 @@ export function unprotected(facts: ProjectFacts): readonly Finding[] {
   if (status?.state !== 'alone' && status?.state !== 'filling') return []
   const { state, holder, node, text } = status
   const subject = project.name
+  if ((poolReportOf(project, node, cluster)?.newestEpoch ?? 0) > epochOf(project)) {
+    const seen = `${node} has newer data of ${titleOf(project)} than its holder ${holder}, and receives no copies`
+    const remedy = `To go on with the data of ${node}, run \`sudo constellation projects takeover NAME\`. Those of ${holder} are then kept as unsent writes, which you can restore.`
+    return [finding('project-standby-lagging', { node, subject, seen, remedy })]
+  }
   const unfit = statusOf(cluster, node ?? '') === 'up' ? whyUnfitStandby(project, node, cluster) : null
   if (unfit !== null) {
     const what = `${titleOf(project)} would not survive the loss of ${holder}`

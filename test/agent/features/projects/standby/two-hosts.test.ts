@@ -12,7 +12,7 @@ const TAKEOVER = 'projects takeover shop'
 async function pair(t: Test) {
   const raft = { takeovers: 0, refusal: '' }
   const server = await site(t, {
-    async takeOver(isDryRun) {
+    async takeOver({ dryRun: isDryRun }) {
       if (raft.refusal) throw refused(raft.refusal)
       if (!isDryRun) [consensus.leader, raft.takeovers] = ['peer-1', raft.takeovers + 1]
       return { other: 'n1', needed: true, done: !isDryRun }

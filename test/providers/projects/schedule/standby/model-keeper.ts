@@ -194,6 +194,9 @@ export class ModelKeeper {
       epoch: { number: pool.newestEpoch + 1, base: base.name, last: last.name },
     })
     if (move.kind === 'takeover' || move.kind === 'forced-takeover') {
+      const { newestEpoch } = pool
+      if (move.kind === 'forced-takeover' && newestEpoch > epochOf(project) && pool.live.has(newestEpoch))
+        return offer(pool.snapshot(newestEpoch, 'copy', project.current ?? 0))
       const copy = pool.bestCopy(project)
       const isTooOld =
         move.kind === 'takeover' && !move.isLossless && pool.ageMs(project) > TAKEOVER_AGE_MS_MAX

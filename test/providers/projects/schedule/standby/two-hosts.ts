@@ -56,7 +56,7 @@ function restoreAlone(model: StandbyModel, standby: StandbyHost, times: number):
 }
 
 /** It follows `agent/features/projects/takeover/run.ts`. */
-function takeOver(model: StandbyModel, survivor: StandbyHost, lost: StandbyHost): void {
+export function takeOver(model: StandbyModel, survivor: StandbyHost, lost: StandbyHost): void {
   const pair = { own: survivor.name, other: lost.name }
   const step = (): string => rescueOf(model.record, pair, model.cluster).step
   demand(step() !== 'impossible', 'a takeover with a copy is refused')
@@ -79,7 +79,7 @@ function bringBack(model: StandbyModel, returned: StandbyHost, holder: StandbyHo
   const { starts, keeper } = returned
   const pool = keeper.poolOf(model.record)
   const volumes = [...pool.live.values()]
-  demand(pool.newestEpoch < epochOf(model.record), 'the old data count as present data')
+  demand(pool.live.keys().every((epoch) => epoch < epochOf(model.record)), 'the old data count as present data')
   model.set(returned.name, 'up').pass(15)
   demand(
     returned.running === null && returned.starts === starts,
