@@ -33,7 +33,11 @@ export function raftFindings(
   if (lacking !== '' && !isLed) {
     const lost = { node: null, affects: [nameOf(id), ...silent], seen: lacking }
     if (status.pair === undefined) return [finding('no-quorum', lost)]
-    const seen = `${listed(silent)} does not answer, and ${nameOf(id)} takes over only on your command`
+    const risk =
+      status.pair.standing === 'unconfirmed'
+        ? `. Projects may run twice if ${listed(silent)} has taken them over`
+        : ''
+    const seen = `${listed(silent)} does not answer, and ${nameOf(id)} takes over only on your command${risk}`
     return [finding('no-quorum', { ...lost, seen, remedy: ONE_OF_TWO })]
   }
   if (role === 'none' && leader !== null)

@@ -1,6 +1,6 @@
 import { addressOf } from '../model/groups.ts'
 import { modeOf } from '../model/mode.ts'
-import { dataHolderOf } from '../model/pooled.ts'
+import { dataHolderOf, isPooled } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { copiesOf } from '../model/record.ts'
 import { statusOf, troubleOf } from '../schedule/cluster.ts'
@@ -62,7 +62,8 @@ function reasonOfStandby(record: Project, { cluster, outage }: DryRun, present: 
     }
   const unfit = whyUnfitStandby(record, node, cluster)
   if (unfit !== null) return { cause: 'standby-not-ready', text: `its standby would not take over: ${unfit}` }
-  if (takeover === 'manual' || (cluster.pair && poolReportOf(record, node, cluster)?.newestEpoch))
+  const hasCopy = isPooled(record) && (poolReportOf(record, node, cluster)?.newestEpoch ?? 0) > 0
+  if (takeover === 'manual' || (cluster.pair && hasCopy))
     return {
       cause: 'standby-manual',
       text: `its standby ${node} waits for \`constellation projects takeover ${addressOf(record)}\``,

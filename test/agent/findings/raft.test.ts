@@ -60,13 +60,14 @@ t.test('three hosts are not well while only one votes, unless an operator wants 
 })
 
 t.test('one host is well, and the second of two is told how to go on without the first', async (t) => {
-  const found = (ids: string, id: string) => {
+  const found = (ids: string, id: string, standing = 'current') => {
     const peers = [...ids].map((each) => ({ id: each, voter: each === 'a' }) as RaftPeer)
     const status = { ...new FakeConsensus().status(), id, leader: 'a', peers }
-    const pair = ids.length === 2 && { pair: { other: 'a', standing: 'current' } as const }
+    const pair = ids.length === 2 && { pair: { other: 'a', standing } }
     return raftFindings({ ...status, ...pair }, String, (each) => each === id)
   }
   t.same(found('a', 'a'), [])
+  t.match(found('ab', 'b', 'unconfirmed'), [{ seen: /may run twice/ }])
   t.match(found('ab', 'b'), [
     {
       code: 'no-quorum',

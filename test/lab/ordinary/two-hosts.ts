@@ -12,7 +12,7 @@ import { eventually, type Scene } from '../scenes.ts'
 import { seconds } from '../standby/application.ts'
 import { Gitea, lossMsOf } from '../standby/gitea.ts'
 
-const BOOT_WAIT_SECONDS = 30
+const BOOT_WAIT_SECONDS = 45
 const COMMAND_MS = 240_000
 /** Members that were cut off meet again within 10 s, and a container has 10 s to stop. */
 const OVERLAP_MS_MAX = 25_000

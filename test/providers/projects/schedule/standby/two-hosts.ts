@@ -79,7 +79,10 @@ function bringBack(model: StandbyModel, returned: StandbyHost, holder: StandbyHo
   const { starts, keeper } = returned
   const pool = keeper.poolOf(model.record)
   const volumes = [...pool.live.values()]
-  demand(pool.live.keys().every((epoch) => epoch < epochOf(model.record)), 'the old data count as present data')
+  demand(
+    pool.live.keys().every((epoch) => epoch < epochOf(model.record)),
+    'the old data count as present data',
+  )
   model.set(returned.name, 'up').pass(15)
   demand(
     returned.running === null && returned.starts === starts,
