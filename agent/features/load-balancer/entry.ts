@@ -2,7 +2,7 @@
 import type { Host } from '../../contract/host.ts'
 import type { OwnRoutes } from '../../contract/views.ts'
 import { type Disruption, disruptionOfAll } from '../../findings/outages.ts'
-import { freshReports, type HostAsker, readDisruption } from '../../findings/probes/fresh-reports.ts'
+import { type FreshReports, readDisruption } from '../../findings/probes/fresh-reports.ts'
 import type { Ingress } from './findings.ts'
 
 export const ENTRY_REPORT = 'entry'
@@ -41,15 +41,12 @@ function ownDisruption(
 
 /** Asks the hosts at which visitors arrive what keeps them from every routed application; null if nothing does. */
 export async function entryDisruption(
-  host: HostAsker & Pick<Host, 'leases' | 'views'>,
+  host: Pick<Host, 'leases' | 'membership' | 'views'>,
+  ask: FreshReports,
 ): Promise<Disruption | null> {
   const leases = host.leases.annotated().filter(({ name, idle }) => name.startsWith('lb_') && !idle)
-  if (leases.length === 0) return ofAnyTraefik(host)
-  const reports = await freshReports(
-    host,
-    leases.flatMap(({ holder }) => holder ?? []),
-    ENTRY_REPORT,
-  )
+  if (leases.length === 0) return ofAnyTraefik(host, ask)
+  const reports = await ask(leases.flatMap(({ holder }) => holder ?? []))
   return disruptionOfAll(
     leases.map(({ holder, address }): Disruption | null => {
       const duty =
@@ -69,14 +66,13 @@ export async function entryDisruption(
 }
 
 /** Without a floating address or public DNS the cluster cannot know where visitors arrive, so one working Traefik is enough. */
-async function ofAnyTraefik(host: HostAsker & Pick<Host, 'views'>): Promise<Disruption | null> {
+async function ofAnyTraefik(
+  host: Pick<Host, 'membership' | 'views'>,
+  ask: FreshReports,
+): Promise<Disruption | null> {
   if (host.views.traefik?.own.routes()?.state === 'current') return null
   const members = host.membership.members().filter(({ status }) => status !== 'left')
-  const reports = await freshReports(
-    host,
-    members.map(({ name }) => name),
-    ENTRY_REPORT,
-  )
+  const reports = await ask(members.map(({ name }) => name))
   const ways = [...reports].flatMap(([name, report]) =>
     report?.hasTraefik === true ? [readDisruption(report.disruption, name)] : [],
   )

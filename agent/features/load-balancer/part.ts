@@ -1,6 +1,7 @@
 import { fixedDelayLoop } from '../../../runtime/loop.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
+import { freshReports } from '../../findings/probes/fresh-reports.ts'
 import { addOverrideRoute } from './check-override.ts'
 import { ENTRY_REPORT, entryDisruption, entryReport } from './entry.ts'
 import { ingressFindings, ingressSummary } from './findings.ts'
@@ -42,7 +43,8 @@ export function setUp(host: Host<LbConfig>): void {
   host.reports.offer(ENTRY_REPORT, async () =>
     entryReport(host.node, await balancer.probedIngress(), host.views.traefik?.own.routes() ?? null),
   )
-  host.views.entryDisruption = () => entryDisruption(host)
+  const askEntries = freshReports(host, ENTRY_REPORT)
+  host.views.entryDisruption = () => entryDisruption(host, askEntries)
   host.views.loadBalancerAfter = (loss) => placement.holderIn(loss, 'lb_leader', false)
   host.forecasts.set('address', async () =>
     (await import('./forecast.ts')).addressForecast(addresses, placement, leases.list()),

@@ -11,11 +11,8 @@ const KEPT_MS_PER_HOST = 50
 
 type Answers = ReadonlyMap<string, Readonly<Record<string, unknown>> | null>
 
-/** The rounds of questions that callers share, for each agent of this process. */
-const ROUNDS = new WeakMap<object, Map<string, Promise<Answers>>>()
-
 /** How to reach the other hosts. */
-export interface HostAsker {
+interface HostAsker {
   readonly membership: Pick<Membership, 'members'>
   readonly reports: Pick<NodeReports, 'askAll'>
   readonly clock: Pick<Timers, 'after'>
@@ -26,19 +23,18 @@ export interface HostAsker {
  * no entry for a host that does not offer the report, such as one of an earlier release. Callers with the same question share
  * its answers. Never rejects.
  */
-export function freshReports(
-  asker: HostAsker,
-  hosts: readonly string[],
-  name: string,
-  question: unknown = null,
-): Promise<Answers> {
-  const rounds = ROUNDS.getOrInsert(asker.reports, new Map())
-  return rounds.getOrInsertComputed(JSON.stringify([name, hosts, question]), async (key) => {
-    const answers = await askHosts(asker, hosts, name, question)
-    if (answers.size <= UNCACHED_HOSTS_MAX) rounds.delete(key)
-    else asker.clock.after(answers.size * KEPT_MS_PER_HOST, () => rounds.delete(key))
-    return answers
-  })
+export type FreshReports = (hosts: readonly string[], question?: unknown) => Promise<Answers>
+
+/** Creates the function that asks for the report with this name. */
+export function freshReports(asker: HostAsker, name: string): FreshReports {
+  const rounds = new Map<string, Promise<Answers>>()
+  return (hosts, question = null) =>
+    rounds.getOrInsertComputed(JSON.stringify([hosts, question]), async (key) => {
+      const answers = await askHosts(asker, hosts, name, question)
+      if (answers.size <= UNCACHED_HOSTS_MAX) rounds.delete(key)
+      else asker.clock.after(answers.size * KEPT_MS_PER_HOST, () => rounds.delete(key))
+      return answers
+    })
 }
 
 async function askHosts(

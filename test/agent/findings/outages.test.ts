@@ -33,7 +33,8 @@ async function entry(
   holders: readonly (string | null)[] = ['n1'],
 ) {
   const annotated = () => holders.map((holder) => ({ name: 'lb_leader', address: ADDRESS, holder }))
-  const found = await entryDisruption({ ...hostsWith(answers), leases: { annotated } })
+  const host = { ...hostsWith(answers), leases: { annotated } }
+  const found = await entryDisruption(host, freshReports(host, 'entry'))
   return found && `${found.state}: ${found.cause}`
 }
 
@@ -57,8 +58,9 @@ t.test('what keeps visitors from all routes', async (t) => {
 t.test('callers share a question, and the answers of many hosts are kept for a time', async (t) => {
   const names = Array.from({ length: 100 }, (_, i) => `n${i}`)
   const hosts = hostsWith(Object.fromEntries(names.map((name) => [name, {}])))
+  const ask = freshReports(hosts, 'report')
   const requests = async (count: number): Promise<number> => {
-    await Promise.all([1, 2].map(() => freshReports(hosts, names.slice(0, count), 'report')))
+    await Promise.all([1, 2].map(() => ask(names.slice(0, count))))
     return hosts.asked.splice(0).length
   }
   t.same([await requests(3), await requests(3), await requests(100), await requests(100)], [3, 3, 100, 0])

@@ -1,9 +1,11 @@
 /* One outage of Gitea after the other, each long enough for the invariant of `../truth/watch.ts` to judge the hosts. */
 import { match } from 'node:assert/strict'
 import { until } from '../../until.ts'
+import { makeImages } from '../machines/images.ts'
 import type { Group } from '../projects/groups.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
+import { deploy, server } from '../split/busybox.ts'
 import { Gitea } from '../standby/gitea.ts'
 
 type Act = (site: ProjectSite) => Promise<unknown>
@@ -19,6 +21,12 @@ const onAll =
     lab.onAll(command)
 
 let gitea: Gitea
+
+function shows(site: ProjectSite, words: string, expected: RegExp): Promise<void> {
+  return eventually(`${words} shows ${expected}`, async () =>
+    match(await site.command(`${words} || :`), expected),
+  )
+}
 
 /** A scene that keeps Gitea down until three answers have been judged, and reads the first line of the real command. */
 function outage(
@@ -43,9 +51,7 @@ function outage(
         await end(site)
       })
       match(status, new RegExp(`^${gitea.name} is .*(${cause.source})`))
-      await eventually('Gitea is shown as running', async () =>
-        match(await site.command('projects'), / running /),
-      )
+      await shows(site, 'projects', / running /)
     },
   }
 }
@@ -59,7 +65,25 @@ export const TRUTH: Group = {
       async play(site) {
         using started = new Gitea(site, 'postgres')
         gitea = started
+        // The removed site of the quick start would be an outage for ten minutes.
+        await site.command('settings set providers.traefik.grace 0s')
         await gitea.start('--on n2')
+        await site.command('settings unset providers.traefik.grace')
+        await shows(site, 'status', /^cluster .*status: all well$/s)
+      },
+    },
+    {
+      what: 'a split project is down while the link of its network is',
+      async play(site) {
+        const [n1] = site.lab.hosts
+        await makeImages(n1, 'busybox')
+        await deploy(site, 'pair', { services: { db: server(), web: server() } }, '--on db=n1 --on web=n3')
+        await shows(site, 'projects', /^pair +running/m)
+        const link = await n1.must('docker pause $(docker ps -qf label=io.constellation.link)')
+        await shows(site, 'status', /^pair is down: db: n1: the link/)
+        await n1.run(`docker unpause ${link}`)
+        await shows(site, 'projects', /^pair +running/m)
+        await site.command('projects remove pair --volumes --yes')
       },
     },
     outage(

@@ -9,6 +9,7 @@ import { nowMs } from '../machines/visitor.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { Application, seconds } from '../standby/application.ts'
+import { announced } from '../truth/announced.ts'
 
 const NOTES_SERVER = `mkdir -p /www/cgi-bin; echo notes >/www/index.html
 printf '#!/bin/sh\\necho $$QUERY_STRING >>/data/notes; echo Content-Type: text/plain; echo; echo saved' >/www/cgi-bin/add
@@ -73,9 +74,11 @@ const LOSSLESS: Scene<ProjectSite> = {
     const saved: string[] = []
     let [savedAtMs, gapMs] = [nowMs(), 0]
     for (let note = 0; !isOver; note++, await sleep(200)) {
-      const { out } = await n1.run(
-        `curl -s -m 2 -H 'Host: notes.example.com' http://${FLOATING_ADDRESS}/cgi-bin/add?${note}`,
+      const request = n1.must(
+        `curl -sSf -m 2 -H 'Host: notes.example.com' http://${FLOATING_ADDRESS}/cgi-bin/add?${note}`,
       )
+      const to = { site: 'notes.example.com', address: FLOATING_ADDRESS }
+      const out = await announced(site.lab.enterVisitor, to, request).catch(() => '')
       if (out.trim() !== 'saved') continue
       saved.push(String(note))
       gapMs = Math.max(gapMs, nowMs() - savedAtMs)

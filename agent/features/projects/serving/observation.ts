@@ -2,7 +2,7 @@ import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { type Disruption, disruptionOfAll } from '../../../findings/outages.ts'
-import { freshReports, readDisruption } from '../../../findings/probes/fresh-reports.ts'
+import { type FreshReports, readDisruption } from '../../../findings/probes/fresh-reports.ts'
 
 /** What the hosts have just said about projects. It corrects the reports in the replicated state, and decides nothing. */
 export interface ProjectObservation {
@@ -14,8 +14,8 @@ export interface ProjectObservation {
 
 /** Asks the hosts of these records, and those at which visitors arrive. It takes three seconds if one of them is silent. */
 export async function observeProjects(
-  host: Pick<Host, 'clock' | 'membership' | 'reports' | 'views'>,
-  report: string,
+  host: Pick<Host, 'views'>,
+  ask: FreshReports,
   records: readonly Project[],
   found: readonly Finding[] = [],
 ): Promise<ProjectObservation> {
@@ -25,7 +25,7 @@ export async function observeProjects(
     assignments.flatMap(({ node, role }) => (role === 'spare' ? [] : node)),
   )
   const [answers, routed = []] = await Promise.all([
-    freshReports(host, hosts, report, [...names]),
+    ask(hosts, [...names]),
     names.size > 0 ? host.views.routedServices?.(found) : [],
   ])
   const routes = Map.groupBy(routed, ({ project }) => project)

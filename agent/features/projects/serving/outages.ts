@@ -2,6 +2,7 @@ import { presentGroups } from '../../../../providers/projects/groups/summary.ts'
 import { byProject, labelOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { isRemoved, isVerification, liveVersions } from '../../../../providers/projects/model/record.ts'
+import { isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { upstreamOf } from '../../../../providers/projects/schedule/dependencies.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import type { CopySummary } from '../../../../providers/projects/schedule/summary.ts'
@@ -66,7 +67,9 @@ function recordOutage(record: Project, evidence: ProjectEvidence): RecordOutage 
   const away = own.flatMap(({ node }) => whyDown(cluster, node) ?? [])
   if (record.move !== null) return { state: 'down', cause: [...away, `it is moving (${text})`].join('; ') }
   if (record.rollout !== null) return { ...first, cause: `${first.cause}, during a deploy`, detail: text }
-  return { ...first, ...(text !== first.cause && { detail: text }) }
+  // The advice for a lost host would be rash while it may only be restarting.
+  const isEarly = away.length > 0 && !record.standby && !own.some(({ node }) => isLost(cluster, node))
+  return { ...first, ...(text !== first.cause && !isEarly && { detail: text }) }
 }
 
 function copyDisruption(

@@ -2,6 +2,7 @@ import type { ProjectStore } from '../../../../providers/projects/model/store.ts
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import type { Host } from '../../../contract/host.ts'
+import { freshReports } from '../../../findings/probes/fresh-reports.ts'
 import type { ProjectsContext } from '../api/context.ts'
 
 const REPORT = 'project-serving'
@@ -17,8 +18,9 @@ export function setUpServing(
     host.reports.offer(REPORT, async (records) =>
       (await import('./own-copies.ts')).ownDisruptions(host, runner, [records].flat().map(String)),
     )
+  const ask = freshReports(host, REPORT)
   const observe: ProjectsContext['observe'] = async (records, found) =>
-    (await import('./observation.ts')).observeProjects(host, REPORT, records, found)
+    (await import('./observation.ts')).observeProjects(host, ask, records, found)
   host.findings.add({
     outages: async (found) => {
       if (store.projects.values.size === 0) return []

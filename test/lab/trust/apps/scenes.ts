@@ -6,6 +6,7 @@ import { commandsOf, copyExamples, typeExample } from '../../projects/examples.t
 import type { ProjectSite } from '../../projects/site.ts'
 import { eventually, type Scene } from '../../scenes.ts'
 import { Application } from '../../standby/application.ts'
+import { announced } from '../../truth/announced.ts'
 import { type Ask, CLIENTS, type Client } from './clients.ts'
 
 /** These words are written before and after the backup. */
@@ -101,7 +102,12 @@ async function forEach({ options }: ProjectSite, act: (client: Client) => Promis
 function visit({ lab }: ProjectSite, { name }: Client, credentials = ''): Ask {
   const domain = /--domain (\S+)/.exec(commandsOf(name).deploy.join(' '))?.[1]
   const curl = `curl -sS --fail-with-body -m 45 --resolve ${domain}:80:${FLOATING_ADDRESS} ${credentials}`
-  return (path, words = '') => lab.hosts[2].must(`${curl} ${words} ${quoted(`http://${domain}${path}`)}`)
+  return (path, words = '') =>
+    announced(
+      lab.enterVisitor,
+      { site: `${domain}`, address: FLOATING_ADDRESS },
+      lab.hosts[2].must(`${curl} ${words} ${quoted(`http://${domain}${path}`)}`),
+    )
 }
 
 async function signIn(
