@@ -24,7 +24,7 @@ export interface ApplicationOutage extends Disruption {
   readonly detail?: string
 }
 
-/** Orders outages so that projects come before services, and the worst of each first. Stopped projects come last. */
+/** Orders outages so that projects come before services, and the worst of each first. What is stopped comes last. */
 export function compareOutages(a: ApplicationOutage, b: ApplicationOutage): number {
   return (
     Number(a.state === 'stopped') - Number(b.state === 'stopped') ||

@@ -14,6 +14,8 @@ export class HostStatements implements StatementSource {
   readonly #api: Api
   /** The project that serves each site. During an outage its routes may be gone. */
   readonly #projects = new Map<string, string>()
+  /** The services that existed when each site was served. */
+  readonly #services = new Map<string, readonly string[]>()
 
   constructor(hosts: readonly Host[], api: Api) {
     this.#hosts = hosts
@@ -43,6 +45,11 @@ export class HostStatements implements StatementSource {
         const { urls } = await this.#api<ProjectDetail>(host, `projects/${name}?reported=true`)
         if (urls.some((url) => URL.parse(url)?.hostname === site)) this.#projects.set(site, name)
       }
+      const services = await this.#api<{ name: string }[]>(host, 'services')
+      this.#services.set(
+        site,
+        services.map(({ name }) => name),
+      )
       return true
     }
     for (const host of this.#reachable()) if (await askHost(host).catch(() => false)) return
@@ -64,7 +71,14 @@ export class HostStatements implements StatementSource {
       ...findings.map(({ id }) => `[${id}]`),
       `status: ${verdict(findings, outages)}`,
     ]
-    const isNamed = outages.some((each) => name === undefined || each.name === name)
+    const services = this.#services.get(site)
+    if (services === undefined) return null
+    // A deploy may have adopted the service SERVICE-PROJECT meanwhile.
+    const isVisited = (named: string): boolean =>
+      name === undefined
+        ? services.some((each) => each === named || each.endsWith(`-${named}`))
+        : named === name
+    const isNamed = outages.some((each) => isVisited(each.name))
     return {
       said: [...status, ...(project ? [`projects: ${name} ${project.state}: ${project.text}`] : [])].join(
         ' | ',

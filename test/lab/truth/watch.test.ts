@@ -7,15 +7,16 @@ import { TruthWatch } from './watch.ts'
 const DOWN = { kind: 'project', name: 'shop', state: 'down', cause: 'n2 is away' }
 
 /** A lab in which n2 is off, and n1 gives these answers. `visit` sends two requests a second. */
-function labWith(outages: readonly object[] | undefined, state: string, address = '10.0.0.50') {
+function labWith(outages: readonly object[] | undefined, state: string | null, address = '10.0.0.50') {
   const hosts = [1, 2].map((n) => ({ name: `n${n}`, address: `10.0.0.${n}`, isOn: n === 1, isPlugged: true }))
   const asked: string[] = []
   const api = async (_host: unknown, path: string) => {
     asked.push(path)
+    if (path === 'services') return [{ name: 'web' }]
     return {
       findings: [],
       outages,
-      projects: [{ name: 'shop', state, text: '' }],
+      projects: state === null ? [] : [{ name: 'shop', state, text: '' }],
       urls: ['http://shop.test/'],
     }
   }
@@ -46,6 +47,12 @@ t.test('each untrue answer is a violation with its evidence', async (t) => {
   t.match(await afterOutage([{ ...DOWN, name: 'blog' }], 'down'), { violations: [/said: blog is down/] })
 })
 
+t.test('without a project, a service that was gone before does not explain the outage', async (t) => {
+  const naming = (name: string) => afterOutage([{ ...DOWN, kind: 'service', name }], null)
+  t.same(await naming('web'), { judged: 2, violations: [] })
+  t.match(await naming('demo'), { violations: [/said: demo is down/] })
+})
+
 t.test('what a host cannot know is not judged', async (t) => {
   t.match(await afterOutage(undefined, 'running'), { judged: 0 }, 'an earlier release')
   t.match(await afterOutage([], 'running', '10.0.0.2'), { judged: 0 }, 'a visitor of a dead host')
@@ -55,7 +62,7 @@ t.test('what a host cannot know is not judged', async (t) => {
 t.test('only an outage that lasts is asked about, and only one that goes on is judged', async (t) => {
   const { truth, visit, asked } = labWith([], 'running')
   await visit([9, '404'], [9, null], [4, '503'], [1, null], [4, '503'], [9], [4, '503'], [1, null])
-  t.same(asked, ['projects', 'projects/shop?reported=true'])
+  t.same(asked, ['projects', 'projects/shop?reported=true', 'services'])
   await visit([5.5, '503'], [1, null], [3, '503'])
   t.ok(asked.includes('findings?probe'))
   t.same(truth.take(), { judged: 0, violations: [] })

@@ -71,7 +71,9 @@ function routeStandings(contributions: readonly Contribution[]): readonly RouteS
       // A service under a new name may have taken the routes over.
       if (rules.length > 0 && rules.every((rule) => served.has(rule))) return []
       const reasons = [...byReason].map(([why, same]) => `on ${listed(hostsOf(same))} ${why}`)
-      return [{ service, project, hosts, disruption: { state: 'down', cause: reasons.join('; ') } }]
+      // A service that was removed, most likely on purpose, must not come before an application that has failed.
+      const state = copies.every(({ gone }) => gone) ? 'stopped' : 'down'
+      return [{ service, project, hosts, disruption: { state, cause: reasons.join('; ') } }]
     },
   )
 }

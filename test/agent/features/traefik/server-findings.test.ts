@@ -148,7 +148,7 @@ t.test('status names a service whose last copy is gone', async (t) => {
     (await n1.run('status')).out,
     /^warn +traefik +visitors of "web" get 503: it has ended or was removed on n1, .*\[no-server\]$/m,
   )
-  t.match(await n1.run('status'), { code: 0, out: /^web is down: on n1 it has ended or was removed/ })
+  t.match(await n1.run('status'), { code: 0, out: /^web is stopped: on n1 it has ended or was removed/ })
   await n1.put('/v1/agent/service/register', { Name: 'web', Port: 80, Tags, Check: { TTL: '1h' } })
   t.match((await n1.run('status')).out, /^web is down: on n1 it is critical/)
   await n1.put('/v1/agent/check/pass/service:web')
