@@ -91,7 +91,10 @@ export class NodeReports {
     question: unknown,
     { timeoutMs, signal }: RequestOptions,
   ): Promise<unknown> {
-    const late = deadline(timeoutMs, () => new MeshError('MSH_TIMEOUT', `no answer within ${timeoutMs} ms`))
+    const late = deadline(
+      timeoutMs,
+      () => new MeshError('MSH_TIMEOUT', `${peer} did not answer within ${timeoutMs} ms`),
+    )
     const asking = setTimeout(async () => {
       const isOverloaded = await this.ask(peer, OVERLOADED_REPORT, null, { timeoutMs }).catch(() => false)
       if (isOverloaded === true) late.cancel()

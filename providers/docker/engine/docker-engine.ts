@@ -60,11 +60,6 @@ export class DockerEngine implements ContainerEngine {
     this.#overloadClause = options.overloadClause ?? (() => '')
   }
 
-  /** When the engine has last answered any request, by `performance.now`. */
-  get answeredAtMs(): number {
-    return this.#limits.answeredAtMs
-  }
-
   async connect(signal: AbortSignal): Promise<EngineInfo> {
     // The first client loads dockerode, which must not count as time that the engine took.
     const clients = await Promise.all(VERSIONS_TO_ASK.map((version) => dockerClient(this.#address, version)))

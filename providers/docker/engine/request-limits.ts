@@ -17,7 +17,7 @@ interface RequestLimitsCollaborators {
  */
 export class RequestLimits {
   /** When the engine has last answered or refused a request, by the monotonic clock. */
-  answeredAtMs = Number.NEGATIVE_INFINITY
+  #answeredAtMs = Number.NEGATIVE_INFINITY
   readonly #with: Required<RequestLimitsCollaborators>
   #miss = { periods: 0, atMs: Number.NEGATIVE_INFINITY }
 
@@ -26,7 +26,7 @@ export class RequestLimits {
   }
 
   noteAnswer(): void {
-    this.answeredAtMs = this.#with.clock.now()
+    this.#answeredAtMs = this.#with.clock.now()
   }
 
   /** Begins the limit of one request. Cancel it when the request has ended. */
@@ -37,7 +37,7 @@ export class RequestLimits {
     const probing = setInterval(() => isOverloaded() && probe(), usualMs / 3).unref()
     const timeout = patientTimeout(usualMs, (periods) => {
       if (!isOverloaded()) return false
-      if (periods < periodsMin || clock.now() - this.answeredAtMs < usualMs) return true
+      if (periods < periodsMin || clock.now() - this.#answeredAtMs < usualMs) return true
       this.#miss = { periods, atMs: clock.now() }
       return false
     })
