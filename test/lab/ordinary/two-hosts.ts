@@ -103,6 +103,7 @@ async function pulledCable(site: ProjectSite, n1: Host, n2: Host): Promise<void>
     { 'compose.yaml': 'services: { web: { image: nginx, volumes: [notes:/notes] } }\nvolumes: { notes: }\n' },
     n2,
   )
+  await isProtected(n2)
   await n2.pullCable()
   await gitea.exec('server', 'echo aside >/data/cut-off')
   await takeOver(n1)
