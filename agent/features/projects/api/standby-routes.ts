@@ -1,6 +1,5 @@
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { addressOf } from '../../../../providers/projects/model/groups.ts'
-import { isOnlyOn } from '../../../../providers/projects/model/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { nameIn } from '../../../http/base/api-requests.ts'
@@ -83,6 +82,7 @@ export function addStandbyRoutes(routes: Routes, context: ProjectsContext): void
       const copy = context.ownCopyOf(project.name)
       const refused = (text: string): ProjectError => new ProjectError('PRJ_REFUSED', text)
       if (hasQuorum) throw refused('this node has a quorum; leave out --without-quorum')
+      const { isOnlyOn } = await import('../../../../providers/projects/model/mode.ts')
       const { pair } = context.clusterOf()
       if (pair && isOnlyOn(project, pair.other))
         throw refused(

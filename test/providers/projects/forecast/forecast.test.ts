@@ -251,3 +251,14 @@ t.test('a standby that cannot prepare the project is named with its own reason',
     { outcome: 'down', text: /by itself: n\d cannot run it: failed/ },
   ])
 })
+
+t.test('with two hosts the forecast names the takeover, also if the vote is lost', async (t) => {
+  const pair = { own: 'n1', other: 'n2' }
+  for (const { cluster } of [
+    new StandbyModel(2).deploy('good', { isWanted: true }).pass(30),
+    running({}, content('a'), 2),
+  ])
+    t.match(forecastsOf({ ...cluster, pair }, ['n1'], NO_QUORUM), [
+      { outcome: 'down', text: 'projects takeover shop' },
+    ])
+})
