@@ -104,8 +104,14 @@ export class DeadlineFolder {
    * Moves a deadline. A lease gets its first one only while a guard is at work, since the clock of one that is gone may be far behind.
    * @param left is asked after the clock, so that a process that stands still in between makes the deadline earlier
    * @param containers null keeps those that it has
+   * @param ids as `GuardDeadline.ids`; by default those that it has
    */
-  set(lease: string, left: () => TimeLeft, containers: readonly string[] | null): void {
+  set(
+    lease: string,
+    left: () => TimeLeft,
+    containers: readonly string[] | null,
+    ids = this.#leases.get(lease)?.ids,
+  ): void {
     const [before, now] = [this.#leases.get(lease), this.#now()]
     if (now === null || (before === undefined && !this.isAtWork())) return
     const { stopInMs, killInMs } = left()
@@ -114,6 +120,7 @@ export class DeadlineFolder {
       stopAtMs: Math.floor(now.uptimeMs + stopInMs),
       killAtMs: Math.floor(now.uptimeMs + killInMs),
       containers: containers ?? before?.containers ?? [],
+      ...(ids && { ids }),
     })
   }
 

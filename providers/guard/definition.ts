@@ -1,4 +1,5 @@
 import { join, relative } from 'node:path'
+import { CGROUP_ROOT } from '../../runtime/container-groups.ts'
 import { type HelperDefinition, type HelperSpec, helperDefinition } from '../helpers/definition.ts'
 import { mountOf } from '../helpers/mounts.ts'
 import type { HelperProgram } from '../helpers/program.ts'
@@ -28,8 +29,9 @@ export interface GuardPlan {
 }
 
 /**
- * Returns the request that creates the guard. The guard has no network and no capabilities, and can write only to the shared folder.
- * It is root only because root owns the engine's socket. If the agent runs in a container, the guard uses the agent's image.
+ * Returns the request that creates the guard. The guard has no network and no capabilities, and can write only to the shared folder and
+ * the control groups. It is root only because root owns those groups and the engine's socket.
+ * If the agent runs in a container, the guard uses the agent's image.
  * @throws GuardError `GRD_UNSUPPORTED` if the engine cannot reach the folder or the socket of such an agent
  */
 export function guardDefinition(plan: GuardPlan): HelperDefinition {
@@ -55,6 +57,7 @@ export function guardDefinition(plan: GuardPlan): HelperDefinition {
     mounts: [
       mountOf({ path: shared(folder) }, INSIDE.folder),
       mountOf({ path: shared(socket) }, INSIDE.socket, true),
+      mountOf({ path: CGROUP_ROOT }, INSIDE.groups),
       ...files,
     ],
     // The guard must not inherit these two settings from the agent's image.

@@ -29,6 +29,8 @@ interface EnforcerOptions {
 
 interface EnforcerCollaborators {
   readonly engine: GuardedEngine
+  /** Kills containers without the engine. */
+  readonly killGroups: (ids: readonly string[]) => void
   readonly now: () => GuardTime
   readonly say: (line: string) => void
 }
@@ -37,6 +39,8 @@ interface EnforcerCollaborators {
 export const TICK_MS = 250
 /** How often the containers are listed while no deadline has passed. */
 const LIST_MS = 1_000
+/** How long the engine has for a kill, before the guard kills through the control groups. */
+const ENGINE_KILL_MS = 500
 /** A living agent mends the file within this time. Until then the deadlines that were last read hold. */
 const DAMAGED_MS = 2_000
 /** A guard whose agent was removed must not kill for ever what the user starts by hand. */
@@ -73,6 +77,11 @@ export class Enforcer {
     if (deadlines === undefined) return
     const due = overdue(running, deadlines, now, withRunOnce)
     for (const each of due) this.#end(each)
+    const ids = Object.values(deadlines?.leases ?? {}).flatMap(({ bootId, killAtMs, ids = [] }) =>
+      bootId === now.bootId && now.uptimeMs >= killAtMs + ENGINE_KILL_MS ? ids : [],
+    )
+    // This is repeated, because an engine that wakes up carries out the starts that it has been asked for meanwhile.
+    if (ids.length > 0) this.#once('groups', async () => this.#with.killGroups(ids))
     const isLate = deadlines === null || Object.values(deadlines.leases).some((each) => hasPassed(each, now))
     if (isLate || now.uptimeMs - this.#listedAtMs >= LIST_MS) this.#list(isLate ? null : LEASE_LABEL, now)
     if (now.uptimeMs - this.#changedAtMs >= FORSAKEN_MS && due.length === 0 && this.#problem === null)

@@ -23,8 +23,21 @@ export interface Fence {
    * if this host does not hold the lease.
    */
   release(name: string): void
+  /**
+   * Has the guard kill the containers of a name now, even if the engine hangs. During the surrender the standing is `must-stop`, the
+   * name is not claimed, and only the surrender can release the lease.
+   */
+  surrender(name: string): Surrender
   /** Calls `listener` when `standing` may have changed. Returns the function that ends the subscription. */
   onChange(listener: () => void): () => void
+}
+
+/** A lease that its holder gives up although it could renew it. */
+export interface Surrender {
+  /** Gives the lease back. The caller must have seen that its containers have no process left. */
+  release(): void
+  /** Lets this host claim and use the lease again. */
+  end(): void
 }
 
 /** The lease of a project that runs once is the key `constellation/lease/project/NAME`. */

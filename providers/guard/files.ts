@@ -29,6 +29,8 @@ export interface GuardDeadline {
   readonly killAtMs: number
   /** Ids, and names behind a slash, of containers that belong to the lease without having `LEASE_LABEL`. */
   readonly containers: readonly string[]
+  /** The ids of all containers of the lease, running or not, by which the guard kills them while the engine hangs. */
+  readonly ids?: readonly string[]
 }
 
 /** What the agent writes. */

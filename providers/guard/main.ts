@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { killContainers, livingContainers } from '../../runtime/container-groups.ts'
 import { Enforcer, type GuardedEngine, TICK_MS } from './enforcer.ts'
 import { INSIDE, WITH_RUN_ONCE } from './invocation.ts'
 
@@ -52,6 +53,13 @@ const engine: GuardedEngine = {
   remove: async (name) => void (await ask('DELETE', `/containers/${name}?force=true&v=true`)),
 }
 
+function killGroups(ids: readonly string[]): void {
+  const living = [...livingContainers(INSIDE.groups).intersection(new Set(ids))]
+  if (living.length === 0) return
+  killContainers(INSIDE.groups, living)
+  say(`killing the control groups of ${living.map((id) => id.slice(0, 12)).join(', ')}`)
+}
+
 async function run([name = '', ...flags]: readonly string[]): Promise<never> {
   const bootId = readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim()
   const now = () => ({
@@ -59,7 +67,7 @@ async function run([name = '', ...flags]: readonly string[]): Promise<never> {
     uptimeMs: Math.round(Number.parseFloat(readFileSync('/proc/uptime', 'latin1')) * 1000),
   })
   const options = { name, folder: INSIDE.folder, withRunOnce: flags.includes(WITH_RUN_ONCE) }
-  const enforcer = new Enforcer(options, { engine, now, say })
+  const enforcer = new Enforcer(options, { engine, killGroups, now, say })
   // The first process of a container ignores a signal for which it has no handler.
   process.on('SIGTERM', () => process.exit(0))
   say('guarding')

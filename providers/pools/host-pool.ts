@@ -18,6 +18,8 @@ export class HostPool implements Pool {
   readonly #name: string
   readonly #helper: PoolHelper
   readonly #engine: Pick<DockerEngine, 'use'>
+  /** The ids of the containers that the engine has named for the last snapshot. */
+  #lastIds: readonly string[] = []
 
   constructor(name: string, helper: PoolHelper, engine: Pick<DockerEngine, 'use'>) {
     this.#name = checkedName(name, POOL_NAME)
@@ -57,14 +59,21 @@ export class HostPool implements Pool {
   }
 
   async snapshot(
-    { epoch, name, label, unlessSameAs }: SnapshotOrder,
+    { epoch, name, label, unlessSameAs, withoutEngine }: SnapshotOrder,
     signal: AbortSignal,
   ): Promise<number | null> {
     let pauseMs = 0
     for (let tries = 0; tries < SNAPSHOT_TRIES; tries++) {
       const state = await this.#ask('prepareSnapshot', [epoch, name, unlessSameAs], signal)
       if (state !== 'changed') return state === 'exists' ? 0 : null
+      if (withoutEngine !== undefined)
+        return this.#ask(
+          'snapshotWithoutEngine',
+          [epoch, name, [...new Set([...withoutEngine, ...this.#lastIds])]],
+          signal,
+        )
       const before = await containersOf(this.#engine, this.path, label, signal)
+      this.#lastIds = before.map(({ Id }) => Id)
       const targets = before
         .filter(({ State }) => State.Pid > 0 && !State.Paused)
         .map(({ Id, State }) => ({ id: Id, pid: State.Pid }))

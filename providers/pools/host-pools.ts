@@ -73,6 +73,20 @@ export class HostPools implements Pools {
     if (await this.#mayHavePools()) await this.#ask('delete', [name], signal)
   }
 
+  faultOf(name: string, signal: AbortSignal): Promise<string | null> {
+    return this.#ask('faultOf', [name], signal)
+  }
+
+  async beforeStop(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    const method: keyof PoolFolder = 'delayStop'
+    for await (const notice of this.#helper.call({ method, args: [] }, signal))
+      if (notice.length > 0) return await work()
+  }
+
+  kill(ids: readonly string[], signal: AbortSignal): Promise<void> {
+    return this.#ask('kill', [ids], signal)
+  }
+
   async measure(places: readonly HostPlace[], signal: AbortSignal): Promise<number> {
     const found = await Promise.all(places.map((place) => pathOfPlace(this.#engine, place, signal)))
     const paths = found.filter((path) => path !== null)

@@ -45,6 +45,8 @@ export interface SnapshotOrder {
   readonly label: string
   /** No snapshot is created if the subvolume is certain to be equal to this snapshot, which need not exist. */
   readonly unlessSameAs: string | null
+  /** The engine does not answer, so the containers with these ids are frozen, together with those of the last snapshot. */
+  readonly withoutEngine?: readonly string[] | undefined
 }
 
 /**
@@ -116,6 +118,12 @@ export interface Pools {
   create(name: string, dataBytes: number, signal: AbortSignal): Promise<void>
   /** Deletes a pool with all its data, if it exists. */
   delete(name: string, signal: AbortSignal): Promise<void>
+  /** Returns why a pool takes no writes, as after errors of its disk; null if it takes them, or is only full. */
+  faultOf(name: string, signal: AbortSignal): Promise<string | null>
+  /** Waits until Docker asks the helper to stop, and keeps the helper running during `work`, for the ten seconds that Docker allows. */
+  beforeStop(work: () => Promise<void>, signal: AbortSignal): Promise<void>
+  /** Kills containers through their control groups. A helper that already runs needs no engine for that. */
+  kill(ids: readonly string[], signal: AbortSignal): Promise<void>
   /** Returns the bytes that these places take on the disk. A missing place takes none. */
   measure(places: readonly HostPlace[], signal: AbortSignal): Promise<number>
 }

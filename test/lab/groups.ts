@@ -4,6 +4,7 @@ import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { REPLACE } from './ordinary/replace.ts'
 import { SHUTDOWN } from './ordinary/shutdown.ts'
+import { SICK_GROUPS } from './ordinary/sick.ts'
 import { SLOW } from './ordinary/slow.ts'
 import { TRUTH } from './ordinary/truth.ts'
 import { TWO_HOSTS, TWO_HOSTS_BOOTS } from './ordinary/two-hosts.ts'
@@ -25,6 +26,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { ...PROJECTS, groups: GROUPS },
   { ...STANDBY, groups: STANDBY_GROUPS },
   { name: SHUTDOWN.name, what: SHUTDOWN.what, groups: [SHUTDOWN] },
+  { name: 'sick', what: 'all groups that begin with sick-', groups: SICK_GROUPS },
   { ...SPLIT, groups: SPLIT_GROUPS },
   { ...DAILY, groups: DAILY_GROUPS },
   ...[TWO_HOSTS, TWO_HOSTS_BOOTS].map((group) => ({ name: group.name, what: group.what, groups: [group] })),

@@ -48,7 +48,8 @@ export function setUp(host: Host<ProjectsOptions>): void {
   const images = setUpImages(host, store)
   const data = setUpData(host, store, () => (ownBackups as () => OwnBackups)())
   const logs = setUpLogs(host, store)
-  const running = data.own && runningModule().setUpRunning(host, store, images, data.own, logs)
+  const running =
+    data.own && runningModule().setUpRunning(host, store, images, data.own, logs, scheduling.clusterOf)
   const runner = running?.runner ?? null
   const context: ProjectsContext = setUpApi(host, store, {
     clusterOf: scheduling.clusterOf,

@@ -15,7 +15,8 @@ import { type FreezeTarget, SLICE_NAME } from '../protocol.ts'
 
 /** The thaw begins this long before the limit of a pause. */
 const THAW_MS = 100
-const GROUPS = join(HELPER_PATHS.host, 'sys/fs/cgroup')
+/** Where the helper sees the control groups of the host. */
+export const GROUPS = join(HELPER_PATHS.host, 'sys/fs/cgroup')
 const CONTAINER_ID = '[0-9a-f]{64}'
 /** Version 2 comes first, because a process that it has frozen can still be killed. */
 const VERSIONS = [

@@ -1,7 +1,9 @@
+import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
-import { readdir, rename, statfs } from 'node:fs/promises'
+import { access, constants, readdir, rename, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncPath } from '../../../runtime/atomic-file.ts'
+import { killContainers } from '../../../runtime/container-groups.ts'
 import { onPath } from '../../../runtime/program.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { diskUsage, resolveOnHost } from '../../helpers/inside/host-paths.ts'
@@ -11,9 +13,9 @@ import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
 import { POOLS_PATH } from '../invocation.ts'
 import { type PoolSupport, poolBytesFor } from '../pool.ts'
-import { checkedName, POOL_NAME } from '../protocol.ts'
+import { checkedName, MOUNT_NAME, POOL_NAME } from '../protocol.ts'
 import { hasDriver } from './devices.ts'
-import { canFreeze } from './freezer.ts'
+import { canFreeze, GROUPS } from './freezer.ts'
 import { mountableSectorBytes } from './sectors.ts'
 import { PoolSlices } from './slices.ts'
 import { allocations, isOnZfs, MIB, spareBytes } from './space.ts'
@@ -31,6 +33,8 @@ const PACKAGES = {
   losetup: 'mount',
   find: 'findutils',
 }
+
+const FAULTS: Readonly<Record<string, string>> = { EROFS: 'has become read-only', EIO: 'has I/O errors' }
 
 interface OpenPool {
   readonly storage: PoolStorage
@@ -121,6 +125,25 @@ export class PoolFolder {
       await syncPath(ROOT)
       await this.#unfinished.erase()
     })
+  }
+
+  /** btrfs turns read-only when it cannot write, and each round flushes the pool, so this check needs no write of its own. */
+  faultOf(_call: HelperCall, name: string): Promise<string | null> {
+    return access(join(ROOT, checkedName(name, POOL_NAME), MOUNT_NAME), constants.W_OK).then(
+      () => null,
+      ({ code = '' }: NodeJS.ErrnoException) => FAULTS[code] ?? null,
+    )
+  }
+
+  /** Passes a stop signal on to the caller, and ends this process only when the caller has closed the call. */
+  async delayStop({ signal, output }: HelperCall): Promise<void> {
+    await once(process, 'SIGTERM', { signal })
+    await Promise.allSettled([once(signal, 'abort'), output(Buffer.from('stop'))])
+    process.exit(0)
+  }
+
+  async kill(_call: HelperCall, ids: readonly string[]): Promise<void> {
+    killContainers(GROUPS, ids)
   }
 
   async measure({ signal }: HelperCall, paths: readonly string[]): Promise<number> {

@@ -1,6 +1,7 @@
 import { readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { exists, syncPath } from '../../../runtime/atomic-file.ts'
+import { processesOf } from '../../../runtime/container-groups.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { flush, run } from '../../helpers/inside/programs.ts'
 import type { HelperCall } from '../../helpers/protocol.ts'
@@ -8,7 +9,7 @@ import { PoolError } from '../errors.ts'
 import type { PoolContents, PoolSpace } from '../pool.ts'
 import { checkedName, type FreezeTarget, SNAPSHOT_NAME } from '../protocol.ts'
 import { Copier, type PathCopyOrder } from './copier.ts'
-import { whileFrozen } from './freezer.ts'
+import { GROUPS, whileFrozen } from './freezer.ts'
 import { PauseLimit } from './pause-limit.ts'
 import { createFolderIn, existsIn, readTextIn, writeTextIn } from './pool-paths.ts'
 import { NO_LIVE, type PoolStorage } from './storage.ts'
@@ -112,6 +113,18 @@ export class StoredPool {
       this.#drafts.set(draft, performance.now())
       return pauseMs
     })
+  }
+
+  /** Creates and confirms a snapshot, and finds the processes of the containers by their ids. Returns as `draftSnapshot`. */
+  async snapshotWithoutEngine(
+    call: HelperCall,
+    epoch: number,
+    name: string,
+    ids: readonly string[],
+  ): Promise<number> {
+    const pauseMs = await this.draftSnapshot(call, epoch, name, processesOf(GROUPS, ids))
+    await this.confirmSnapshot(call, name)
+    return pauseMs
   }
 
   confirmSnapshot(call: HelperCall, name: string): Promise<void> {

@@ -171,6 +171,8 @@ export interface Move {
   readonly kind?: PoolMoveKind
   /** Of a takeover from a holder that has shut down in order: it switches only if the standby has all writes. */
   readonly isLossless?: true
+  /** Of a takeover from a sick holder: as `Sickness.quietMs`. The standby's copy may be older by this time. */
+  readonly quietMs?: number
   /** Of a restore: the pool snapshot to go back to. */
   readonly snapshot?: string
   /** Of `rollback --with-data`: the version whose rollout waits for the restore. */

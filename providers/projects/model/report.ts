@@ -56,6 +56,26 @@ export interface CopyReport {
   readonly downMs: number | null
   /** The container that protects its volumes from Docker's prune commands cannot run on this host. */
   readonly lacksAnchor?: true
+  /** Of a project that runs under a lease: the Docker or the disk of this host fails. */
+  readonly sickness?: Sickness
+}
+
+/** A failure of a host whose agent still works, and how far the host is with giving up the lease of a project. */
+export interface Sickness {
+  readonly cause: 'engine' | 'disk'
+  /** What fails, in a clause that names the host. */
+  readonly text: string
+  /**
+   * - `waiting`: the failure may still pass, or the host does not hold the lease.
+   * - `no-successor`: it keeps the lease, because no other host could take over.
+   * - `unproven`: it keeps the lease, because it cannot tell which processes the project has or is about to get.
+   * - `stopping`: it kills the containers, and keeps the lease while they have processes.
+   * - `sending`: the containers have ended, and the standby receives the last writes.
+   * - `released`: it has given the lease back.
+   */
+  readonly stage: 'waiting' | 'no-successor' | 'unproven' | 'stopping' | 'sending' | 'released'
+  /** With `released`: for how many milliseconds before that the project has certainly written nothing. */
+  readonly quietMs?: number
 }
 
 /** The result of a host's checks of whether it could start a project. */

@@ -1,5 +1,6 @@
 import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
+import { DockerError } from '../../docker/errors.ts'
 import { awaitedItems, isBorrowed } from '../data/account/sharing.ts'
 import type { WriterReplacement } from '../data/runner-data.ts'
 import { NotYet, ProjectError, SHUTTING_DOWN } from '../model/errors.ts'
@@ -62,6 +63,8 @@ export class CopyContext {
    */
   readonly #lifetime: AbortSignal
   readonly #starts = new SerialQueue()
+  #isStarting = false
+  #startTimedOutAtMs = Number.NEGATIVE_INFINITY
 
   constructor({ node, folders, saved, records, lifetime }: CopyOptions, collaborators: RunnerCollaborators) {
     this.name = saved.now.project.name
@@ -241,8 +244,22 @@ export class CopyContext {
       if (this.isShutDown) throw new NotYet(SHUTTING_DOWN)
       if (this.needsLease(container) && fence.standing(this.name) !== 'may-run')
         throw new NotYet(fence.note(this.name))
-      await this.containers.start(container, this.#lifetime)
+      this.#isStarting = true
+      try {
+        await this.containers.start(container, this.#lifetime)
+      } catch (error) {
+        if (error instanceof DockerError && error.code === 'DKR_TIMEOUT')
+          this.#startTimedOutAtMs = this.with.timers.now()
+        throw error
+      } finally {
+        this.#isStarting = false
+      }
     })
+  }
+
+  /** Tells whether an engine that has been silent since this time may still start a container when it wakes up. */
+  hasOpenStart(sinceMs: number): boolean {
+    return this.#isStarting || this.#startTimedOutAtMs >= sinceMs
   }
 
   /**

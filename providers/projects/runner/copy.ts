@@ -307,6 +307,11 @@ export class Copy {
     )
   }
 
+  /** As `CopyContext.hasOpenStart`. */
+  hasOpenStart(sinceMs: number): boolean {
+    return this.#context.hasOpenStart(sinceMs)
+  }
+
   /** Whether `waiveLease` is in force. */
   get isLeaseWaived(): boolean {
     return this.#context.saved.now.isLeaseWaived === true

@@ -7,6 +7,7 @@
  * - The supervisor restarts containers that exit, and watches their health (`supervisor.ts`).
  * - The fencing loop stops a guarded copy that has lost its lease (`fencing.ts`).
  * On a standby or the target of a move, a fourth loop tries whether the project could start (`fitness/`).
+ * `sickness/` gives up the leases of a host whose Docker or disk fails.
  * `reporting.ts` writes the state of each copy to the replicated state, `networks/` manages the projects' networks,
  * `source-mounts.ts` provides mounted sources, and `exec/` serves `projects exec`, `run` and `restart`.
  *

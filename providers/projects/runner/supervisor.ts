@@ -9,6 +9,7 @@ import { waitingText } from '../schedule/dependencies.ts'
 import type { ProjectContainer } from './containers.ts'
 import type { CopyContext } from './copy-context.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
+import { EarlyChecks } from './early-checks.ts'
 import { isTransient, NoData } from './errors.ts'
 import type { TrackedContainer } from './saved-state.ts'
 
@@ -74,6 +75,9 @@ export class Supervisor {
   /** Keeps the loop from running during `restart`, where it would mistake the stops for crashes. */
   readonly #turns = new SerialQueue()
   readonly #histories = new Map<string, History>()
+  readonly #earlyChecks: EarlyChecks
+  /** The versions that this step has prepared for a start. */
+  readonly #prepared = new Set<number | null>()
   /** The cached list of containers; null when the engine must be asked again. */
   #seen: readonly ProjectContainer[] | null = null
   #changes = 0
@@ -83,8 +87,9 @@ export class Supervisor {
     this.#context = context
     this.#listeners = listeners
     const { timers } = context.with
+    this.#earlyChecks = new EarlyChecks(context.with, () => this.#loop.wake())
     this.#loop = new Loop(
-      { retryMs: LOOK_MS.well },
+      { retryMs: LOOK_MS.troubled },
       {
         timers,
         step: (signal) => this.#turns.run(() => this.#step(signal)),
@@ -192,6 +197,7 @@ export class Supervisor {
     if (stranded.length > 0) return this.#interrupt(stranded, signal).then(() => 0)
     const conditions: CopyCondition[] = []
     const awaited = containers.filter(({ id }) => !unawaited.includes(id))
+    this.#prepared.clear()
     for (const container of containers) {
       const condition = await this.#keep(container, awaited, signal)
       // The first of equal conditions is reported, and a stopped database explains why the services that use it are sick.
@@ -295,11 +301,12 @@ export class Supervisor {
       history.attempts === 0 ? context.unmetDependencyOf(container.service, tracked.version) : undefined
     const isBlocked =
       waitedMs < context.project.healthyWithinMs &&
-      (unmet !== undefined || !this.#hasDependencies(tracked, kept))
+      (unmet !== undefined || !this.#hasDependencies(tracked, kept, signal))
     if (isBlocked && unmet !== undefined) history.refusal = { state: 'working', text: waitingText(unmet) }
     if (isBlocked || timers.now() < history.notBeforeMs) return
     try {
-      await this.#prepare(tracked, signal)
+      if (!this.#prepared.has(tracked.version)) await this.#prepare(tracked, signal)
+      this.#prepared.add(tracked.version)
       await context.start(container, signal, () => context.tracked(container)?.isKept === true)
       Object.assign(history, { upSinceMs: timers.now(), wasWell: false, refusal: null })
     } catch (error) {
@@ -361,11 +368,15 @@ export class Supervisor {
       .catch((err) => context.with.log.debug({ err }, 'cannot write secrets'))
   }
 
-  #hasDependencies({ after }: TrackedContainer, kept: readonly ProjectContainer[]): boolean {
+  #hasDependencies(
+    { after }: TrackedContainer,
+    kept: readonly ProjectContainer[],
+    signal: AbortSignal,
+  ): boolean {
     return after.every(({ service, mustBeReady }) =>
       kept
         .filter((other) => other.service === service && !this.#context.tracked(other)?.isFinished)
-        .every(({ isUp, health }) => isUp && (!mustBeReady || (health?.status ?? 'healthy') === 'healthy')),
+        .every((other) => other.isUp && (!mustBeReady || this.#earlyChecks.isHealthy(other, signal))),
     )
   }
 

@@ -1,6 +1,6 @@
 import { zoneIn } from '../../../runtime/zones.ts'
 import type { Assignment, Project } from '../model/project.ts'
-import type { CopyReport, MoveReport } from '../model/report.ts'
+import type { CopyReport, MoveReport, Sickness } from '../model/report.ts'
 import type { PoolReport } from '../model/standby.ts'
 import type { SecretRecord } from '../model/store.ts'
 
@@ -153,4 +153,10 @@ export function serves(project: Project, assignment: Assignment, cluster: Cluste
 export function troubleOf(project: Project, assignment: Assignment, cluster: Cluster): CopyReport | null {
   const report = currentReport(project, assignment, cluster)
   return report === null || report.state === 'ready' || report.state === 'working' ? null : report
+}
+
+/** Returns what a living host says about a failure of its Docker or its disk. */
+export function sicknessOf(project: Project, node: string | null, cluster: Cluster): Sickness | undefined {
+  const sickness = cluster.reportsOf(project.name).get(node ?? '')?.sickness
+  return sickness && nodeOf(cluster, node ?? '')?.isAlive ? sickness : undefined
 }

@@ -16,7 +16,13 @@ const mountsOf = (plan: GuardPlan) =>
 t.test(
   'on a host it mounts the program, and an upgrade or another setting gives it another name',
   async (t) => {
-    t.same(mountsOf(PLAN), [`${PLAN.folder} rw`, PLAN.socket, '/usr/bin/c', '/lib/libc.so.6'])
+    t.same(mountsOf(PLAN), [
+      `${PLAN.folder} rw`,
+      PLAN.socket,
+      '/sys/fs/cgroup rw',
+      '/usr/bin/c',
+      '/lib/libc.so.6',
+    ])
     const plans = [
       PLAN,
       { ...PLAN },
@@ -36,7 +42,7 @@ t.test(
     ]
     const plan = { ...PLAN, own: { Image: 'sha256:1', Mounts: [SOCKET, ...volumes] } }
     t.equal(guardDefinition(plan).Image, 'sha256:1')
-    t.same(mountsOf(plan), ['/volumes/data/guard/shared rw', '/run/docker.sock'])
+    t.same(mountsOf(plan), ['/volumes/data/guard/shared rw', '/run/docker.sock', '/sys/fs/cgroup rw'])
     const beside = { Source: '/x', Destination: '/var/lib/const' }
     t.throws(() => guardDefinition({ ...PLAN, own: { Image: 'sha256:1', Mounts: [SOCKET, beside] } }), {
       code: 'GRD_UNSUPPORTED',

@@ -19,7 +19,7 @@ const never = new Promise<never>(() => {})
 async function guard(t: Test) {
   const folder = t.testdir()
   const [file, heartbeat] = [join(folder, DEADLINES_FILE), join(folder, `g${HEARTBEAT_ENDING}`)]
-  const deadline = { bootId: 'b', stopAtMs: 10_000, killAtMs: 12_000, containers: [] }
+  const deadline = { bootId: 'b', stopAtMs: 10_000, killAtMs: 12_000, containers: [], ids: ['shop'] }
   await writeRecord(file, { serial: 1, leases: { 'project/shop': deadline } }, { mode: 0o644 })
   await writeRecord(heartbeat, null, { mode: 0o666 })
   const calls: string[] = []
@@ -33,9 +33,13 @@ async function guard(t: Test) {
     kill: (id: string) => call(`kill ${id}`),
     remove: (name: string) => call(`remove ${name}`),
   }
+  const killed: string[] = []
   let uptimeMs = 0
   const now = () => ({ bootId: 'b', uptimeMs })
-  const enforcer = new Enforcer({ name: 'g', folder, withRunOnce: false }, { engine, now, say: () => {} })
+  const enforcer = new Enforcer(
+    { name: 'g', folder, withRunOnce: false },
+    { engine, killGroups: (ids) => killed.push(...ids), now, say: () => {} },
+  )
   /** Answers what the engine is asked at this time. */
   const at = async (ms: number): Promise<string[]> => {
     uptimeMs = ms
@@ -52,16 +56,19 @@ async function guard(t: Test) {
       },
       { why: `its heartbeat says ${problem}` },
     )
-  return { file, engine, at, says }
+  return { file, engine, at, says, killed }
 }
 
 t.test('it signals once and kills in time, even if the engine answers nothing', async (t) => {
-  const { engine, at } = await guard(t)
+  const { engine, at, killed } = await guard(t)
   t.same(await at(9999), [])
   engine.running = () => never
   t.same(await at(10_000), ['stop shop 2'])
   t.same(await at(11_999), [])
   t.same(await at(12_000), ['kill shop'])
+  t.same(killed, [])
+  await at(12_500)
+  t.same(killed, ['shop', 'shop'], 'then it kills through the control group, at each look')
 })
 
 t.test('it sits out a file that is missing for a moment, and then kills', async (t) => {

@@ -75,6 +75,7 @@ export class GuardedHost extends RunOnceHost {
       { name: NAME, folder: this.#folder, withRunOnce: true },
       {
         engine: { running, stop: end('stop'), kill: end('kill'), remove: async () => {} },
+        killGroups: () => {},
         now: () => ({ bootId: 'boot', uptimeMs: performance.now() + 7_000_000 }),
         say: () => {},
       },

@@ -3,6 +3,7 @@ import type { ConsensusClient, LeaseInfo } from '../../../../consensus/client.ts
 import { LeaseClaims, type LeaseClaimsOptions } from '../../../../consensus/leases/lease-claims.ts'
 import type { DockerSource } from '../../../../providers/docker/source.ts'
 import type { TimeLeft } from '../../../../providers/guard/deadlines.ts'
+import { leaseIn } from '../../../../providers/guard/files.ts'
 import type { Guard } from '../../../../providers/guard/guard.ts'
 import type { LeaseTiming } from '../../../../providers/guard/timing.ts'
 import type { Clock, Timers } from '../../../../runtime/clock.ts'
@@ -32,6 +33,8 @@ interface GuardedLeasesOptions
 /** Leases whose every confirmation moves a deadline of the guard. */
 export class GuardedLeases {
   readonly claims: LeaseClaims
+  /** The leases whose deadlines end now, although they are still renewed. */
+  readonly surrendered = new Set<string>()
   readonly #options: GuardedLeasesOptions
   readonly #with: GuardedCollaborators
   readonly #listeners: Listeners
@@ -57,6 +60,7 @@ export class GuardedLeases {
 
   async start(): Promise<void> {
     const { guard, source } = this.#with
+    this.surrendered.clear()
     this.#unsubscribe = [
       ...[this.claims, guard, source].map((each) => each.onChange(() => this.#follow())),
       guard.onChange(() => this.claims.reconsider()),
@@ -129,6 +133,13 @@ export class GuardedLeases {
     if (wasHeld) this.#with.guard.deadlines.delete(this.#options.prefix + name)
   }
 
+  /** Ends the deadline of a lease now, and keeps it so until the lease is deleted from `surrendered`. */
+  surrender(name: string): void {
+    this.surrendered.add(name)
+    this.#with.guard.deadlines.shorten(this.#options.prefix + name, () => this.#left(0))
+    this.#follow()
+  }
+
   /** Sets `heldBySelf` in a lease of the cluster's list if this node holds it, which the keeper does not know. */
   annotate(lease: LeaseInfo): LeaseInfo {
     const isOwn = (name: string) => lease.name === this.#options.prefix + encodeURIComponent(name)
@@ -148,14 +159,30 @@ export class GuardedLeases {
     if (timing.validMs < timing.stopMs) for (const name of lapsed) guard.deadlines.onlyKill(prefix + name)
     this.#held = held
     guard.need(prefix, held.length > 0)
-    for (const name of held)
-      guard.deadlines.set(prefix + name, () => this.#left(this.claims.validForMs), containersOf(name))
+    for (const name of held.filter((each) => !this.surrendered.has(each)))
+      guard.deadlines.set(
+        prefix + name,
+        () => this.#left(this.claims.validForMs),
+        containersOf(name),
+        this.#idsOf(name),
+      )
     this.#tell()
     if (held.length + lapsed.length === 0 || guard.deadlines.isEmpty) return
     guard.write().then(
       () => this.#told === this.#covered() || this.#tell(),
       (error: unknown) => log.debug({ err: error }, 'the deadlines of the guard were not written'),
     )
+  }
+
+  /** Returns the ids of the containers that have the label of a lease; undefined if the engine cannot tell. */
+  #idsOf(name: string): string[] | undefined {
+    const { source } = this.#with
+    if (!source.standing.connected) return undefined
+    return source
+      .fates()
+      .flatMap(({ translation: { container } }) =>
+        leaseIn(container.labels) === this.#options.prefix + name ? container.id : [],
+      )
   }
 
   #covered(): string {

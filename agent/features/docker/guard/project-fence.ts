@@ -2,7 +2,7 @@ import type { LeaseInfo } from '../../../../consensus/client.ts'
 import type { Container } from '../../../../providers/docker/engine/container.ts'
 import { stopMs } from '../../../../providers/docker/stops.ts'
 import { SILENT_MS } from '../../../../providers/guard/deadlines.ts'
-import { type Fence, PROJECT_LEASES } from '../../../../providers/guard/fence.ts'
+import { type Fence, PROJECT_LEASES, type Surrender } from '../../../../providers/guard/fence.ts'
 import { LEASE_LABEL, leaseIn, OPTIONAL_LEASE_LABEL } from '../../../../providers/guard/files.ts'
 import { type LeaseTiming, PROJECT_TIMING } from '../../../../providers/guard/timing.ts'
 import type { Timer } from '../../../../runtime/clock.ts'
@@ -74,7 +74,7 @@ export class ProjectFence implements Fence {
     this.#wanted = new Set(names)
     if (this.#phase !== 'running') return
     this.#with.guard.need(PROJECT_CLAIMS, names.size > 0)
-    this.#leases.claims.claim(names)
+    this.#leases.claims.claim(this.#wanted.difference(this.#leases.surrendered))
     this.#lookSoon()
   }
 
@@ -92,6 +92,8 @@ export class ProjectFence implements Fence {
     const { guard, client } = this.#with
     const { claims } = this.#leases
     if (this.#phase !== 'running') return 'the agent starts or ends, or yields to another cluster'
+    if (this.#leases.surrendered.has(name))
+      return 'this host gives it up, because its Docker or its disk fails'
     if (guard.problem !== null) return `this host has no guard: ${guard.problem}`
     if (claims.holds(name))
       return this.#leases.isCovered(name) ? 'this node holds the lease' : 'it waits for the guard'
@@ -112,8 +114,23 @@ export class ProjectFence implements Fence {
 
   release(name: string): void {
     this.#granted.delete(name)
+    if (this.#leases.surrendered.has(name)) return
     this.#leases.release(name)
     if (this.#leases.held().length === 0) this.#released()
+  }
+
+  surrender(name: string): Surrender {
+    const leases = this.#leases
+    leases.surrender(name)
+    this.claim(this.#wanted)
+    return {
+      // The deadline stays, so that the guard also kills what the engine starts when it wakes up.
+      release: () => leases.claims.release(name),
+      end: () => {
+        leases.surrendered.delete(name)
+        this.claim(this.#wanted)
+      },
+    }
   }
 
   onChange(listener: () => void): () => void {
@@ -133,7 +150,7 @@ export class ProjectFence implements Fence {
       const isNew = clock.now() - this.#startedAtMs < SILENT_MS
       return (guard.isAtWork ? this.#leases.isCovered(name) : isNew) ? 'unknown' : 'must-stop'
     }
-    if (!claims.holds(name) || guard.isLost) return 'must-stop'
+    if (!claims.holds(name) || guard.isLost || this.#leases.surrendered.has(name)) return 'must-stop'
     return this.#leases.isCovered(name) ? 'may-run' : 'unknown'
   }
 

@@ -65,6 +65,15 @@ export const PROJECT_CODES = {
     remedy:
       'Bring the host back, which loses nothing. Or make sure that it is off, and run `sudo constellation projects takeover NAME` to go on with the copy.',
   },
+  'project-holder-sick': {
+    check: 'projects',
+    severity: 'fail',
+    dependsOn: STALE,
+    meaning:
+      'Docker or the disk has failed on the host that holds the lease of a project. The host keeps the lease until another host can take over and its own containers have certainly ended.',
+    remedy:
+      'On that host, read `journalctl -u docker` and `dmesg`, and run `sudo systemctl restart docker`. If that does not help, switch the host off, which ends its lease.',
+  },
   'project-taken-over': {
     check: 'projects',
     severity: 'warn',

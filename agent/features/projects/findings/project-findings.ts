@@ -13,6 +13,7 @@ import type { ProjectFacts } from './rules/facts.ts'
 import { undeployedRevision } from './rules/following.ts'
 import { failingDependency } from './rules/groups.ts'
 import { separatedData } from './rules/sharing.ts'
+import { sickHolder } from './rules/sickness.ts'
 import { standbyInSameZone, troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
 import { missingFiles } from './rules/unreadable.ts'
 import { withGroupAddress, withNames } from './rules/with-names.ts'
@@ -42,7 +43,9 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
   const ofProject = (rule: Rule): readonly Finding[] => (project.partOf === undefined ? rule(facts) : [])
   return [
     ...ofProject(missingFiles),
-    ...(shouldRun ? ofGroup(awayHosts, missingCopies, waitingTakeover, unprotected, standbyInSameZone) : []),
+    ...(shouldRun
+      ? ofGroup(sickHolder, awayHosts, missingCopies, waitingTakeover, unprotected, standbyInSameZone)
+      : []),
     ...dependency,
     ...(shouldRun && hasFiles ? ofGroup(troubledCopies).filter((each) => !isSymptom(each)) : []),
     ...(isWanted && !isTold ? ofProject(failedVersion) : []),

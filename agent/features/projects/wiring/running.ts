@@ -23,6 +23,7 @@ import {
 import { supportsStartInterval } from '../../../../providers/projects/runner/plan/start-interval.ts'
 import { reportingOf } from '../../../../providers/projects/runner/reporting.ts'
 import { Runner } from '../../../../providers/projects/runner/runner.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
@@ -39,6 +40,7 @@ import { createAdmission } from './admission.ts'
 import { setUpAnchor } from './anchor.ts'
 import { createMounts } from './mounts.ts'
 import type { OwnProjectData } from './own-data.ts'
+import { setUpSickness } from './sickness.ts'
 import { setUpStartGate } from './start-gate.ts'
 import { createTraffic } from './traffic.ts'
 
@@ -49,8 +51,9 @@ export function setUpRunning(
   host: Host<ProjectsOptions>,
   store: ProjectStore,
   images: Images,
-  { local: data, host: dataHost }: Pick<OwnProjectData, 'local' | 'host'>,
+  { local: data, host: dataHost, standbys }: Pick<OwnProjectData, 'local' | 'host' | 'standbys'>,
   logs: LogKeeper,
+  clusterOf: () => Cluster,
 ): ({ readonly runner: Runner } & Pick<ProjectsContext, 'endBootWait'>) | null {
   const { node, client, log, clock: timers, views } = host
   const settings = optionsOf(host.config(), DOCKER_SETTINGS)
@@ -98,8 +101,12 @@ export function setUpRunning(
     reports: () => runner.reports,
     onChange: () => reporting.wake(),
   })
+  const sickness = setUpSickness(host, store, {
+    ...{ engine, source, fence, runner, standbys, clusterOf },
+    onChange: () => reporting.wake(),
+  })
   const reporting = reportingOf(node, 'reports', {
-    reports: () => anchor.withWarnings(runner.reports),
+    reports: () => anchor.withWarnings(sickness.peek()?.withSickness(runner.reports) ?? runner.reports),
     store,
     client,
     timers,

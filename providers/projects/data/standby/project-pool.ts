@@ -42,6 +42,8 @@ export class ProjectPool {
   readonly sending = new Set<{ readonly name: string; readonly parent: string | null }>()
   /** The snapshot that a backup is reading. */
   backedUp: string | null = null
+  #withoutEngine: readonly string[] | undefined
+  #snapshotting = new AbortController()
   readonly #queue = new SerialQueue()
   /** The epoch at which the link `live` is known to point. Setting the link flushes the pool, which is too dear for every round. */
   #activeEpoch: number | null = null
@@ -61,6 +63,16 @@ export class ProjectPool {
 
   get unsent(): readonly string[] {
     return this.snapshots.flatMap(({ kind, name }) => (kind === 'unsent' ? [name] : []))
+  }
+
+  /**
+   * Sets `SnapshotOrder.withoutEngine`, which keeps the standby current while Docker does not answer. A snapshot that may be waiting
+   * for Docker is given up.
+   */
+  bypassEngine(ids: readonly string[] | undefined): void {
+    if (ids !== undefined && this.#withoutEngine === undefined)
+      this.#snapshotting.abort(new PoolError('POOL_AWAY', 'Docker does not answer'))
+    this.#withoutEngine = ids
   }
 
   find(name: string | null | undefined): PoolSnapshot | undefined {
@@ -225,9 +237,16 @@ export class ProjectPool {
       (this.snapshots.findLast((each) => each.epoch === epoch)?.atMs ?? 0) + 1,
     )
     const name = snapshotName({ epoch, atMs, version, kind })
+    this.#snapshotting = new AbortController()
     const pauseMs = await this.files.snapshot(
-      { epoch, name, unlessSameAs, label: `${LABELS.project}=${project.name}` },
-      signal,
+      {
+        epoch,
+        name,
+        unlessSameAs,
+        withoutEngine: this.#withoutEngine,
+        label: `${LABELS.project}=${project.name}`,
+      },
+      AbortSignal.any([signal, this.#snapshotting.signal]),
     )
     if (pauseMs === null) return null
     this.pauseMs = pauseMs

@@ -80,7 +80,7 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       throw refusal(
         `${node} cannot tell how much its copy lacks, as after a power cut of both hosts or just after a restore; the copy is ${age} old`,
       )
-    if (move.kind === 'takeover' && (certainMs ?? 0) > TAKEOVER_AGE_MS_MAX)
+    if (move.kind === 'takeover' && (certainMs ?? 0) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX)
       throw refusal(`the copy on ${node} is ${age} old`)
     return offering(attempt, `it has taken over from ${move.from} with a copy that was ${age} old`, copy.name)
   }

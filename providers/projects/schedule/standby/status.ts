@@ -3,7 +3,7 @@ import { operationOf } from '../../model/operation.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
-import { type Cluster, statusOf, troubleOf } from '../cluster.ts'
+import { type Cluster, sicknessOf, statusOf, troubleOf } from '../cluster.ts'
 import { whyDown } from '../eligibility.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { hasCurrentCopy, poolReportOf } from './choosing.ts'
@@ -102,7 +102,8 @@ function withoutHolder(project: PooledProject, cluster: Cluster): StandbyLine {
       'waiting',
       `${unfit}. Bring ${holder} back, or mend that and run \`constellation projects takeover ${name}\``,
     ]
-  if (isFenced(project) && wanted === 'running' && standby.takeover === 'auto')
+  const isKept = sicknessOf(project, holder, cluster)?.stage === 'no-successor'
+  if (isFenced(project) && !isKept && wanted === 'running' && standby.takeover === 'auto')
     return ['taking-over', `${node} takes over once the lease of ${holder} has ended`]
   if (!poolReportOf(project, node, cluster)?.newestEpoch)
     return ['waiting', `${node} has no copy yet; bring ${holder} back`]

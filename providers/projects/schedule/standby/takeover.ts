@@ -3,7 +3,15 @@ import { dataHolderOf, isPooled, type PooledProject, withStandby } from '../../m
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
 import { LEASELESS_MS } from '../../model/standby.ts'
-import { type Cluster, isShuttingDown, nodeOf, type SchedulerView, serves, statusOf } from '../cluster.ts'
+import {
+  type Cluster,
+  isShuttingDown,
+  nodeOf,
+  type SchedulerView,
+  serves,
+  sicknessOf,
+  statusOf,
+} from '../cluster.ts'
 import { hasChecked, whyUnfitStandby } from '../fitness.ts'
 import { hasCurrentCopy, shutdownMarkOf } from './choosing.ts'
 import { withPoolMove } from './switching.ts'
@@ -28,10 +36,14 @@ export function whyQuorumAtRisk(hosts: readonly string[], cluster: Cluster): str
 
 /** Tells whether the standby has a current copy, has the files and images to run it, and has found nothing in their way. */
 export function isStandbyReady(project: PooledProject, cluster: Cluster): boolean {
+  return hasCurrentCopy(project, project.standby.node, cluster) && couldStandbyStart(project, cluster)
+}
+
+/** As `isStandbyReady`, whatever the age of the copy. */
+export function couldStandbyStart(project: PooledProject, cluster: Cluster): boolean {
   const { name, standby, current } = project
   const prepared = cluster.reportsOf(name).get(standby.node ?? '')?.prepared
   return (
-    hasCurrentCopy(project, standby.node, cluster) &&
     current !== null &&
     prepared?.includes(current) === true &&
     hasChecked(project, standby.node, cluster) &&
@@ -61,6 +73,9 @@ export function arm(project: Project, cluster: SchedulerView): Project {
       : project
   if (standby.state === 'declined' && leaseHolder === copy.node)
     return withStandby(project, { state: 'armed' })
+  const sickness = sicknessOf(project, copy.node, cluster)
+  // The copy lags through the fault of the holder, which can hand the project over only while it is armed.
+  if (isWished && sickness !== undefined && sickness.stage !== 'no-successor') return project
   // A new assignment would interrupt the update of the containers.
   const isUpdating = !mayBegin('arm', project) && leaseHolder === copy.node
   if (isUseful || isUpdating || (leaseHolder !== null && leaseHolder !== copy.node)) return project
@@ -79,8 +94,10 @@ export function takeOver(project: Project, cluster: SchedulerView): Project {
   if (cluster.holderOf(project.name) !== null || statusOf(cluster, node) !== 'up') return project
   // The takeover would give up the holder's last writes, and leave the project down even when the holder is back.
   if (whyUnfitStandby(project, node, cluster) !== null) return project
-  if (statusOf(cluster, dataHolderOf(project)) === 'up' && cluster.lasted('leaseless') < LEASELESS_MS)
-    return project
+  const { stage, quietMs } = sicknessOf(project, copy.node, cluster) ?? {}
+  // A sick holder's report of the release may arrive after the release itself.
+  const isAwaited = statusOf(cluster, dataHolderOf(project)) === 'up' || stage !== undefined
+  if (isAwaited && stage !== 'released' && cluster.lasted('leaseless') < LEASELESS_MS) return project
   if (isShuttingDown(cluster, node)) return project
   const isLossless = shutdownMarkOf(project, cluster) !== null
   // A holder that has booted again may still be waiting for Docker.
@@ -88,7 +105,13 @@ export function takeOver(project: Project, cluster: SchedulerView): Project {
     return project
   return withPoolMove(
     project,
-    { kind: 'takeover', to: node, step: 'copying', ...(isLossless && { isLossless }) },
+    {
+      kind: 'takeover',
+      to: node,
+      step: 'copying',
+      ...(isLossless && { isLossless }),
+      ...(quietMs && { quietMs }),
+    },
     cluster,
   )
 }

@@ -10,6 +10,7 @@ import type { Condition } from '../model-host.ts'
 import type { StandbyModel } from './model.ts'
 import { ModelKeeper, placesAt, volumeOf } from './model-keeper.ts'
 import type { ModelVolume, Writes } from './model-pool.ts'
+import type { ModelSickness } from './sickness.ts'
 
 /** `frozen`: its agent stands still, while its containers and its guard go on. */
 export type HostCondition = Condition | 'frozen'
@@ -37,6 +38,7 @@ export class StandbyHost {
    * `blocked`: no container starts, and its checks find that. `crashing`: containers write for a moment and fail, and no check finds that.
    */
   fault: 'full' | 'offline' | 'guardless' | 'sick' | 'blocked' | 'crashing' | null = null
+  sickness: ModelSickness | null = null
   /** Tells whether a version fails on some data, after it has written to them. */
   failsOn = (_data: Writes): boolean => false
   /** The last record that it has heard of. */
@@ -91,6 +93,7 @@ export class StandbyHost {
   }
 
   get claims(): boolean {
+    if (this.sickness !== null) return this.mayRun && this.sickness.report.stage !== 'released'
     return this.isGuarded || (this.#isFenced && this.mayRun)
   }
 
@@ -115,6 +118,7 @@ export class StandbyHost {
       running: this.running,
       prepared: this.#prepared,
       ...(this.#fitness && { fitness: this.#fitness }),
+      ...(this.sickness && { sickness: this.sickness.report }),
       data: [VOLUME],
       places: this.#places,
       downMs: null,
@@ -172,6 +176,8 @@ export class StandbyHost {
     }
     const { project } = this
     if (project === null || !(this.isReachable || this.condition === 'cut')) return
+    if (this.sickness?.step(this, project)) this.#stop()
+    if (this.sickness !== null) return
     if (this.isGuarded && this.mayRun) [this.#isFenced, this.isLeaseWaived] = [true, false]
     if (this.#isFenced && this.renewedAtMs === null) this.#stop()
     this.keeper.work(project)

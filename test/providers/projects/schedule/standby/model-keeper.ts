@@ -156,6 +156,7 @@ export class ModelKeeper {
     const [host, holder] = [this.#host, this.#model.host(dataHolderOf(project))]
     const [pool, theirs, epoch] = [this.poolOf(project), holder.project, epochOf(project)]
     if (!host.isReachable || !holder.isReachable || host.fault === 'full') return null
+    if (holder.sickness?.isHang === false) return null
     if (theirs === null || !isPooled(theirs) || theirs.standby.pool !== project.standby.pool) return null
     if (epochOf(theirs) !== epoch || !replicasOf(theirs).includes(host.name)) return null
     const source = holder.keeper.poolOf(theirs)
@@ -199,7 +200,9 @@ export class ModelKeeper {
         return offer(pool.snapshot(newestEpoch, 'copy', project.current ?? 0))
       const copy = pool.bestCopy(project)
       const isTooOld =
-        move.kind === 'takeover' && !move.isLossless && pool.ageMs(project) > TAKEOVER_AGE_MS_MAX
+        move.kind === 'takeover' &&
+        !move.isLossless &&
+        pool.ageMs(project) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX
       return copy === undefined || isTooOld ? failed('the copy is too old') : offer(copy)
     }
     if (this.#host.fault === 'full') return failed('the disk is full')

@@ -101,7 +101,11 @@ export class StandbyModel {
       .filter((host) => host.isMember)
       .map((host) => ({
         name: host.name,
-        meta: host.shutdown ? { ...META, [SHUTDOWN_META]: host.shutdown } : META,
+        meta: host.shutdown
+          ? { ...META, [SHUTDOWN_META]: host.shutdown }
+          : host.sickness?.isWithdrawn
+            ? {}
+            : META,
         status: this.#statusOf(host),
         host,
       }))

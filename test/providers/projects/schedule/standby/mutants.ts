@@ -205,6 +205,27 @@ export const STANDBY_MUTANTS: readonly StandbyMutant[] = [
     seed: 1_000_002,
   },
   {
+    sentence: 'a sick holder releases its lease without a proof',
+    file: 'letting-go.ts',
+    from: "processes === 'unknown'",
+    to: 'false',
+    seed: 2_000_000,
+  },
+  {
+    sentence: 'a sick holder releases its lease while a process lives',
+    file: 'letting-go.ts',
+    from: "processes === 'some'",
+    to: 'false',
+    seed: 2_000_000,
+  },
+  {
+    sentence: 'a sick holder does not send its last writes',
+    file: 'letting-go.ts',
+    from: 'canSend && !hasSent',
+    to: 'false',
+    seed: 2_000_000,
+  },
+  {
     sentence: 'a failed start stays where it is',
     file: 'operations/returning.ts',
     from: 'if (reason === null) return null',

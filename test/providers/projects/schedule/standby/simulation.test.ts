@@ -6,7 +6,7 @@ import { moved } from '../../../../../providers/projects/schedule/move-command.t
 import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
 import { safety } from '../../../../safety.ts'
 import { StandbyModel } from './model.ts'
-import { FIRST_SEED_WITH_SHUTDOWNS, StandbySimulation } from './simulation.ts'
+import { FIRST_SEED_WITH_SHUTDOWNS, FIRST_SEED_WITH_SICKNESS, StandbySimulation } from './simulation.ts'
 import { killHolder } from './trials.ts'
 
 const SEEDS = Number(process.env.CONSTELLATION_TEST_SEEDS ?? 40)
@@ -71,4 +71,16 @@ t.test('an armed project is taken over at any moment of a rollout or a move', as
     }
     t.ok(deaths >= 5, `${deaths} deaths during a ${what}`)
   }
+})
+
+t.test('holders whose Docker or disk fails', { timeout: 600_000 }, async (t) => {
+  const unreached = new Set(
+    ['no-successor', 'unproven', 'stopping', 'sending', 'released'].map((stage) => `sick holder ${stage}`),
+  )
+  for (let run = 0; run < SEEDS / 2; run++) {
+    const simulation = new StandbySimulation(FIRST_SEED_WITH_SICKNESS + run)
+    t.equal(simulation.run(), null, safety(`run ${run} has one writer, on the right data`))
+    for (const each of simulation.model.invariants.reached) unreached.delete(each)
+  }
+  t.same([...unreached], [])
 })

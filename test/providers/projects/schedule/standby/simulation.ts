@@ -17,6 +17,7 @@ import { backupOf, type ModelBackup } from '../model-backup.ts'
 import { StandbyViolation } from './invariants.ts'
 import { StandbyModel } from './model.ts'
 import { shutDown, shutDownAll } from './shutdowns.ts'
+import { ILLNESSES, sicken } from './sickness.ts'
 import { blackOut, failNextStart, heal, killHolder, loseDisk, repair } from './trials.ts'
 import { playTwoHosts } from './two-hosts.ts'
 
@@ -24,6 +25,8 @@ const SIZES = [3, 4, 3, 5, 2]
 const EVENTS = 24
 /** From this seed on, hosts also shut down in order. */
 export const FIRST_SEED_WITH_SHUTDOWNS = 1_000_000
+/** From this seed on, the Docker or the disk of holders fails instead. */
+export const FIRST_SEED_WITH_SICKNESS = 2_000_000
 const FAULTS = ['restarting', 'cut', 'off', 'frozen', 'astray'] as const
 
 type Actions = Readonly<Record<string, () => unknown>>
@@ -33,10 +36,12 @@ export class StandbySimulation {
   readonly model: StandbyModel
   /** Null if no backups are restored. */
   readonly #backups: ModelBackup[] | null
+  readonly #hasSickness: boolean
   readonly #hasShutdowns: boolean
 
   constructor(seed: number, hasBackups = false, size = SIZES[seed % SIZES.length]) {
-    this.#hasShutdowns = seed >= FIRST_SEED_WITH_SHUTDOWNS
+    this.#hasSickness = seed >= FIRST_SEED_WITH_SICKNESS
+    this.#hasShutdowns = !this.#hasSickness && seed >= FIRST_SEED_WITH_SHUTDOWNS
     this.#backups = hasBackups ? [] : null
     this.model = new StandbyModel(size, seededRandom(seed))
   }
@@ -68,6 +73,7 @@ export class StandbySimulation {
       if (model.project?.move && model.random() < 0.3) failNextStart(model)
       model.pass(this.#pick([0.5, 1, 2, 3, 4, 6, 8, 12]))
       if (model.random() < 0.6) this.#act((name) => this.#faults(name))
+      if (this.#hasSickness && model.random() < 0.3) this.#act(() => this.#sicknesses())
       if (this.#hasShutdowns && model.random() < 0.4) this.#act((name) => this.#shutdowns(name))
       model.pass(this.#pick([0, 0, 1, 4, 8, 13, 20, 45]))
       if (model.random() < 0.4) repair(model).pass(this.#pick([1, 5, 25, 25]))
@@ -129,6 +135,20 @@ export class StandbySimulation {
         model.set(name, 'up')
       },
       'all hosts shut down': () => shutDownAll(model),
+    }
+  }
+
+  #sicknesses(): Actions {
+    const { model } = this
+    const [illness, seconds] = [this.#pick(ILLNESSES), this.#pick([20, 32, 62, 66, 122, 150, 150, 180])]
+    const what = `the holder is ${illness} for ${seconds} s`
+    const play = (disturbance?: () => void) => () => sicken(model, illness, seconds, disturbance)
+    return {
+      [what]: play(),
+      [`${what}, and gets a command`]: play(() => this.#act((name) => this.#commands(name))),
+      [`${what}, and loses its standby`]: play(
+        () => model.holder.sickness && model.set(model.status?.node ?? '', 'off'),
+      ),
     }
   }
 

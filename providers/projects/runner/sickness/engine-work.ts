@@ -1,0 +1,44 @@
+import { join } from 'node:path'
+import { CGROUP_ROOT } from '../../../../runtime/container-groups.ts'
+import { outputOf } from '../../../../runtime/program.ts'
+import { readOrEmpty } from '../../../../runtime/read.ts'
+
+/** dpkg leaves Docker stopped between unpacking and configuring it. rpm restarts it in one step. */
+const PACKAGES = ['docker.io', 'docker-ce', 'containerd', 'containerd.io']
+/** The shares of the time above which Docker counts as working. Its proxies for published ports stay below them. */
+const BUSY = { used: 0.05, waited: 0.5 }
+const LOOK_MS = 5_000
+
+/** Tells a Docker that is silent because it is slow or being upgraded from one that hangs or is stopped. */
+export class EngineWork {
+  readonly #root: string
+  readonly #outputOf: typeof outputOf
+  #last = { atMs: Number.NEGATIVE_INFINITY, usedMs: 0, waitedMs: 0, isBusy: false }
+
+  constructor(root = CGROUP_ROOT, run = outputOf) {
+    this.#root = root
+    this.#outputOf = run
+  }
+
+  /** Tells whether Docker has lately used a processor or waited for one, or whether its package is half installed. Never rejects. */
+  async isBusy(atMs: number): Promise<boolean> {
+    const last = this.#last
+    const spanMs = atMs - last.atMs
+    if (spanMs < LOOK_MS) return last.isBusy
+    const usedMs = this.#msIn('cpu.stat', /usage_usec (\d+)/)
+    const waitedMs = this.#msIn('cpu.pressure', /some .*total=(\d+)/)
+    const isBusy =
+      usedMs - last.usedMs > BUSY.used * spanMs ||
+      waitedMs - last.waitedMs > BUSY.waited * spanMs ||
+      /^Status: .* (unpacked|half-\w+)$/m.test(await this.#outputOf('dpkg-query', '--status', ...PACKAGES))
+    this.#last = { atMs, usedMs, waitedMs, isBusy }
+    return isBusy
+  }
+
+  #msIn(file: string, microseconds: RegExp): number {
+    const texts = ['', 'unified'].map((name) =>
+      readOrEmpty(join(this.#root, name, 'system.slice/docker.service', file)),
+    )
+    return Number(microseconds.exec(texts.join(''))?.[1] ?? 0) / 1000
+  }
+}

@@ -1,0 +1,86 @@
+import type { Logger } from 'pino'
+import type { Timers } from '../../../../runtime/clock.ts'
+import { deadline } from '../../../../runtime/wait.ts'
+import type { Fence, Surrender } from '../../../guard/fence.ts'
+import type { Project } from '../../model/project.ts'
+import type { Sickness } from '../../model/report.ts'
+import type { Cluster } from '../../schedule/cluster.ts'
+import { nextStage, type SickHost } from '../../schedule/letting-go.ts'
+
+/** What a host needs to give up a project. */
+export interface SickCopyCollaborators {
+  readonly node: string
+  readonly fence: Pick<Fence, 'surrender'>
+  /** Has the helper for pools kill containers, if this host has one. It also works where the guard lacks `cgroup.kill`. */
+  readonly kill: (ids: readonly string[], signal: AbortSignal) => Promise<void>
+  /** Tells whether the standby has received all writes. Never rejects. */
+  readonly sendLastSnapshot: (project: string, signal: AbortSignal) => Promise<boolean>
+  readonly timers: Timers
+  readonly log: Logger
+}
+
+/** The result of one look at a sick host. */
+export interface Symptoms extends Pick<SickHost, 'cause' | 'sickMs' | 'processes'> {
+  readonly text: string
+  /** The ids of the containers under the project's lease. */
+  readonly ids: readonly string[]
+}
+
+const KILL_MS = 3_000
+const SEND_MS = 30_000
+
+/** One project on a host whose Docker or disk fails. It carries out what `nextStage` decides. */
+export class SickCopy {
+  /** Undefined before the first step. */
+  report: Sickness | undefined
+  readonly #with: SickCopyCollaborators
+  #surrender: Surrender | null = null
+  #quietSinceMs: number | null = null
+  #sending: { isOver: boolean } | null = null
+
+  constructor(collaborators: SickCopyCollaborators) {
+    this.#with = collaborators
+  }
+
+  /** Takes the next step. It waits for nothing, so that the lease is released only on fresh symptoms. */
+  step(project: Project, { ids, text, ...symptoms }: Symptoms, cluster: Cluster): void {
+    const { node, fence, kill, timers, log } = this.#with
+    const { cause, processes } = symptoms
+    const before = this.report?.stage ?? 'waiting'
+    if (before === 'released') return
+    if (processes !== 'none') this.#sending = null
+    this.#quietSinceMs =
+      cause === 'disk' || processes === 'none' ? (this.#quietSinceMs ?? timers.now()) : null
+    const quietMs = this.#quietSinceMs === null ? null : Math.floor(timers.now() - this.#quietSinceMs)
+    const hasSent = this.#sending?.isOver === true
+    const stage = nextStage(project, { ...symptoms, node, stage: before, quietMs, hasSent }, cluster)
+    if (stage !== before)
+      log.warn({ project: project.name, stage }, `the holder of a project is sick: ${text}`)
+    this.report = { cause, text, stage, ...(stage === 'released' && { quietMs: quietMs ?? 0 }) }
+    if (stage === 'waiting' || stage === 'no-successor' || stage === 'unproven') return
+    this.#surrender ??= fence.surrender(project.name)
+    if (stage === 'released') this.#surrender.release()
+    else if (stage === 'sending') void this.#send(project.name)
+    else
+      kill(ids, AbortSignal.timeout(KILL_MS)).catch((err) =>
+        log.debug({ err }, 'the helper for pools cannot kill'),
+      )
+  }
+
+  /** Call it when the failure is over. The project then starts here again, unless another host has taken over. */
+  recover(): void {
+    this.#surrender?.end()
+  }
+
+  async #send(project: string): Promise<void> {
+    if (this.#sending !== null) return
+    const { sendLastSnapshot, timers, log } = this.#with
+    const sending = { isOver: false }
+    this.#sending = sending
+    const limit = deadline(SEND_MS, () => new Error('the standby takes too long'), timers)
+    if (!(await sendLastSnapshot(project, limit.signal)))
+      log.warn({ project }, 'the last writes could not be sent')
+    limit.cancel()
+    sending.isOver = true
+  }
+}

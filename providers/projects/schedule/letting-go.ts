@@ -1,0 +1,67 @@
+/* When a holder whose Docker or disk fails gives up its lease. The holder itself decides that (`../runner/sickness/`). */
+
+import { mayBegin } from '../model/conflicts.ts'
+import { epochOf, isPooled } from '../model/pooled.ts'
+import type { Project } from '../model/project.ts'
+import type { Sickness } from '../model/report.ts'
+import { type Cluster, currentReport, isShuttingDown, sicknessOf, statusOf } from './cluster.ts'
+import { candidates } from './eligibility.ts'
+import { hasCurrentCopy, poolReportOf } from './standby/choosing.ts'
+import { couldStandbyStart } from './standby/takeover.ts'
+
+/** What a sick host knows about itself and one project. */
+export interface SickHost extends Pick<Sickness, 'cause' | 'stage'> {
+  readonly node: string
+  /** How long the failure has lasted, without the time that has a harmless explanation. */
+  readonly sickMs: number
+  /** What the control groups of the project's containers hold. */
+  readonly processes: 'none' | 'some' | 'unknown'
+  /** For how long the project has certainly written nothing; null if it may be writing. */
+  readonly quietMs: number | null
+  /** The host has tried to send a snapshot since the processes have ended. */
+  readonly hasSent: boolean
+}
+
+/** Docker may be restarting, and is awaited longer if a takeover may lose writes. A read-only pool does not recover by itself. */
+const PATIENCE_MS = { engine: 60_000, engineWithLoss: 120_000, disk: 30_000 }
+/** The most writes that a holder gives up. It is below `TAKEOVER_AGE_MS_MAX`, so that the standby does not decline afterwards. */
+const LOSS_MS_MAX = 60_000
+
+/** Returns the stage that a sick host enters now. */
+export function nextStage(project: Project, host: SickHost, cluster: Cluster): Sickness['stage'] {
+  const { node, cause, stage, sickMs, processes, hasSent } = host
+  if (stage === 'released') return stage
+  if (cluster.holderOf(project.name) !== node) return 'waiting'
+  const canSend =
+    cause === 'engine' && isPooled(project) && hasCurrentCopy(project, project.standby.node, cluster)
+  const patienceMs =
+    PATIENCE_MS[cause === 'engine' && isPooled(project) && !canSend ? 'engineWithLoss' : cause]
+  if (stage === 'waiting' && sickMs < patienceMs) return 'waiting'
+  if (!hasSuccessor(project, host, cluster)) return 'no-successor'
+  if (processes === 'unknown') return 'unproven'
+  if (processes === 'some') return 'stopping'
+  return canSend && !hasSent ? 'sending' : 'released'
+}
+
+/** Tells whether another host would run the project once its lease is free. */
+function hasSuccessor(project: Project, { node, quietMs }: SickHost, cluster: Cluster): boolean {
+  if (!cluster.isSettled || project.wanted !== 'running') return false
+  const copy = project.assignments.find((each) => each.node === node && each.role === undefined)
+  // A user has given the project to another host, which waits for the lease.
+  if (copy === undefined) return true
+  if (!copy.isGuarded || copy.version === null || copy.mayRunUnguarded) return false
+  if (!isPooled(project)) {
+    const [next] = statusOf(cluster, node) === 'up' ? [] : candidates(project, cluster, copy)
+    const spare = project.assignments.find((each) => each.node === next)
+    const isPrepared = spare === undefined || currentReport(project, spare, cluster)?.state === 'ready'
+    return next !== undefined && isPrepared && sicknessOf(project, next, cluster) === undefined
+  }
+  const { node: standby, state, takeover } = project.standby
+  if (state !== 'armed' || takeover !== 'auto' || !mayBegin('takeover', project)) return false
+  if (isShuttingDown(cluster, standby ?? '')) return false
+  if (statusOf(cluster, standby ?? '') !== 'up' || !couldStandbyStart(project, cluster)) return false
+  if (hasCurrentCopy(project, standby, cluster)) return true
+  const { newestEpoch, copiedAtMs } = poolReportOf(project, standby, cluster) ?? {}
+  if (quietMs === null || copiedAtMs == null || newestEpoch !== epochOf(project)) return false
+  return cluster.nowMs - quietMs - copiedAtMs <= LOSS_MS_MAX
+}
