@@ -51,7 +51,12 @@ export function nextLines({ node, next }: BelongingsAnswer): readonly string[] {
   return [`Next, to replace ${node}:`, ...next.map((step) => `  - ${step}`)]
 }
 
-/** Returns the list and the next steps; no lines without an answer. */
-export function replacementLines(answer: BelongingsAnswer | null): readonly string[] {
-  return answer === null ? [] : [...belongingLines(answer), '', ...nextLines(answer)]
+/** Returns the list and the next steps. */
+export function replacementLines(answer: BelongingsAnswer): readonly string[] {
+  return [...belongingLines(answer), '', ...nextLines(answer)]
+}
+
+/** Returns the list only if the cluster needs something in it, for the commands that mostly serve another purpose than a replacement. */
+export function warningLines(answer: BelongingsAnswer | null): readonly string[] {
+  return answer?.belongings.some(({ state }) => state === 'needed') ? belongingLines(answer) : []
 }

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import { counted } from '../../../runtime/words.ts'
-import { askBelongings, replacementLines } from '../belongings.ts'
+import { askBelongings, warningLines } from '../belongings.ts'
 import { type ClientOptions, clientCommand, connect, printBody, record, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
@@ -54,7 +54,10 @@ async function drain(
       if (options.json === true) return printBody(io, await api.expect(path, order))
       const rest = leasesOf(row).join(', ')
       io.print(`drained: ${who} holds no lease${rest && ` but ${rest}`} and does not lead; it can be stopped`)
-      return io.note(replacementLines(await askBelongings(api, String(name))))
+      return io.note([
+        ...warningLines(await askBelongings(api, String(name))),
+        `If ${who} is to go for good, see what is left: \`sudo constellation what-if ${who}\``,
+      ])
     }
     if (performance.now() >= deadline) {
       const why =

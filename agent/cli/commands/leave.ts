@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { askBelongings, belongingLines } from '../belongings.ts'
+import { askBelongings, warningLines } from '../belongings.ts'
 import { type ClientOptions, clientCommand, connect } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
@@ -14,8 +14,7 @@ export function leaveCommand(io: CliIo): Command {
     ['constellation leave', 'constellation leave --http-addr 10.0.0.3:8500'],
   ).action(async (options: ClientOptions) => {
     const api = await connect(options, io)
-    const left = await askBelongings(api)
-    if (left?.belongings.some(({ state }) => state === 'needed')) io.note(belongingLines(left))
+    io.note(warningLines(await askBelongings(api)))
     await api.expect('/v1/agent/leave', { method: 'PUT', timeoutMs: LEAVE_TIMEOUT_MS })
     io.print(`the agent at ${api.address} leaves`)
   })

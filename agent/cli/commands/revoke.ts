@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
-import { askBelongings, belongingLines } from '../belongings.ts'
+import { askBelongings, warningLines } from '../belongings.ts'
 import {
   type AnswerFields,
   type ClientOptions,
@@ -93,8 +93,7 @@ async function revoke(
     '- Renew or replace what "constellation certificates list" shows, and revoke it at the CA.',
     `- Replace the tokens that were used on ${cell(name)}, and the secrets in its files and in the store.`,
   ])
-  const left = await askBelongings(api, cell(name))
-  if (left?.belongings.some(({ state }) => state === 'needed')) io.note(belongingLines(left))
+  io.note(warningLines(await askBelongings(api, cell(name))))
 }
 
 /** Makes `key` the only key of all nodes but `leftOut`, and answers who has it. @throws CliError */

@@ -72,7 +72,7 @@ t.test('the commands lead from the only voter to its successor', async (t) => {
   await shows(/needed +the only vote.*Next.*`sudo constellation drain n1/s)
   await n1.put('/v1/agent/service/register', { Name: 'printer' })
   await shows(/needed +the service "printer"/)
-  t.match(await n2.run('drain', 'n1'), { code: 0, err: /needed +the service "printer".*Next/s })
+  t.match(await n2.run('drain', 'n1'), { code: 0, err: /needed +the service "printer".*what-if n1`\n$/s })
   t.match((await n2.run('status')).out, /^drained +n\d; `sudo constellation what-if n\d`/m)
   await n1.put('/v1/agent/service/deregister/printer', {})
   await shows(/Nothing that the cluster manages is left.*disable --now.*forget n\d`\n$/s)
