@@ -71,6 +71,7 @@ units=$root/etc/systemd/system
 # The instances of the templates: `files sync` and `template`.
 clients=('constellation-files@*.service' 'constellation-template@*.service')
 dropin=$unit.d/floating-address.conf
+engine_dropins=("$units"/{docker,containerd}.service.d/10-constellation.conf)
 sysusers=$root/etc/sysusers.d/constellation.conf
 tmpfiles=$root/etc/tmpfiles.d/constellation.conf
 
@@ -98,6 +99,7 @@ install_files() {
     mv -f "$each.new" "$each"
   done
   if [[ $floating == yes ]]; then put 0644 "$here/systemd/floating-address.conf" "$dropin"; fi
+  for each in "${engine_dropins[@]}"; do put 0644 "$here/systemd/engine-weight.conf" "$each"; done
   put 0644 "$here/systemd/constellation.sysusers" "$sysusers"
   put 0644 "$here/systemd/constellation.tmpfiles" "$tmpfiles"
   say "installed $target"
@@ -181,7 +183,8 @@ uninstall() {
     systemctl stop constellation-shutdown.service || fail 'the unit for shutdowns could not be stopped'
   fi
   rm -f "$unit" "$units/constellation-shutdown.service" "$reboot_unit".{service,timer} "$units"/constellation-{files,template}@.service
-  rm -f "$dropin" "$sysusers" "$tmpfiles" "$target"
+  rm -f "$dropin" "${engine_dropins[@]}" "$sysusers" "$tmpfiles" "$target"
+  rmdir "${engine_dropins[@]%/*}" 2>/dev/null || true
   if systemd_runs; then systemctl daemon-reload; fi
   say "removed; kept are $etc, $root/var/lib/constellation and the user constellation"
 }

@@ -97,6 +97,10 @@ function systemdFiles(): Files {
     'usr/share/constellation/compose.schema.json': source('docs/reference/projects/compose.schema.json'),
     'usr/share/constellation/floating-address.conf': source('systemd/floating-address.conf'),
   }
+  for (const engine of ['docker', 'containerd'])
+    files[`usr/lib/systemd/system/${engine}.service.d/10-constellation.conf`] = source(
+      'systemd/engine-weight.conf',
+    )
   for (const unit of readdirSync(join(ROOT, 'systemd')).filter((name) => /\.(service|timer)$/.test(name))) {
     files[`usr/lib/systemd/system/${unit}`] = source(`systemd/${unit}`).replaceAll(
       '/usr/local/bin/',

@@ -77,6 +77,14 @@ t.test('the other units are installed for the same executable, and removed again
   t.strictSame(readdirSync(path('etc/systemd/system')), [])
 })
 
+t.test('Docker and containerd get the CPU weight of the agent', async (t) => {
+  const { install, read } = host(t)
+  install()
+  const weightIn = (file: string): number => Number(/^CPUWeight=(\d+)$/m.exec(read(file))?.[1])
+  for (const engine of ['docker', 'containerd'])
+    t.equal(weightIn(`etc/systemd/system/${engine}.service.d/10-constellation.conf`), weightIn(UNIT))
+})
+
 t.test('installs everything, closed to other users', async (t) => {
   const { install, read, mode, path } = host(t)
   const done = install()
