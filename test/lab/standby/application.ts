@@ -8,7 +8,7 @@ import { eventually } from '../scenes.ts'
 import { ContainerWatch } from './container-watch.ts'
 
 /** The field `standby` of `constellation projects NAME --json`. */
-interface ShownStandby {
+export interface ShownStandby {
   readonly state: string
   readonly holder: string
   readonly node: string | null
