@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { Registry } from 'prom-client'
-import { CORDONS, cordonExemptions } from '../consensus/client.ts'
 import { dropFileServices } from '../providers/service-files/forget.ts'
 import type { ServiceFiles } from '../providers/service-files/service-files.ts'
 import { systemClock } from '../runtime/clock.ts'
@@ -34,6 +33,7 @@ import { collectRuntimeMetrics } from './telemetry/runtime-metrics.ts'
 import { followAccess } from './wiring/access.ts'
 import { scheduleFindings } from './wiring/backups.ts'
 import { composeConsensus } from './wiring/consensus.ts'
+import { showCordons } from './wiring/cordons.ts'
 import { type Core, composeCore } from './wiring/core.ts'
 import { composeFacts } from './wiring/facts.ts'
 import { type Features, setUpFeatures } from './wiring/features.ts'
@@ -268,13 +268,7 @@ export class Agent {
     const parts = this.#parts
     const { client } = core
     const { store } = core.catalog
-    const showCordons = async (): Promise<void> =>
-      store.setCordoned(cordonExemptions((await client.read('stale')).view))
-    parts.add(
-      'cordons',
-      client.watch(CORDONS, () => void showCordons()),
-    )
-    await showCordons()
+    parts.add('cordons', await showCordons(core))
     await parts.start('external nodes', core.externalNodes)
     const outlived = { client, catalog: store, now: systemClock.now, log: this.#logger('catalog') }
     await parts.start('hosts whose agent left', new OutlivedHosts(outlived))

@@ -151,6 +151,8 @@ export interface ProjectHosts {
   readonly name: string
   readonly project: string
   readonly hosts: readonly string[]
+  /** Also has the hosts that run it while they work on a new assignment, as when it is being disarmed. */
+  readonly runningOn: readonly string[]
   /** Another host would take the copy of a drained one. */
   readonly canMove: boolean
   readonly failsBack: boolean

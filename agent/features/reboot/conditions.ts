@@ -66,7 +66,9 @@ export class RebootConditions {
 
   /** Where the projects serve now. */
   servingHosts(): ServingHosts {
-    return this.#with.views?.hostsOfProjects?.().map(({ name, hosts }) => ({ name, hosts })) ?? []
+    return (
+      this.#with.views?.hostsOfProjects?.().map(({ name, runningOn }) => ({ name, hosts: runningOn })) ?? []
+    )
   }
 
   /** What a node, by default this one, still holds for the cluster. It may keep the lead if nobody can take it. */

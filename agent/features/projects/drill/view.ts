@@ -5,7 +5,7 @@ import { type JobHistory, runningIn } from '../../../../providers/projects/model
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
-import { type Cluster, serves } from '../../../../providers/projects/schedule/cluster.ts'
+import { type Cluster, serves, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { candidates } from '../../../../providers/projects/schedule/eligibility.ts'
 import type { QueueState } from '../../../../providers/schedules/queue.ts'
 import type { ProjectHosts } from '../../../contract/views.ts'
@@ -21,6 +21,7 @@ export function hostsOfProjects(cluster: Cluster): readonly ProjectHosts[] {
     name: addressOf(record),
     project: projectOf(record),
     hosts: hostsOf(record, cluster),
+    runningOn: runningOn(record, cluster),
     canMove: canMove(record, cluster),
     failsBack: record.placement.failsBack && modeOf(record).isRelocatable,
   }))
@@ -52,6 +53,12 @@ export function workUnderWay(
 
 function hostsOf(record: Project, cluster: Cluster): readonly string[] {
   return record.assignments.flatMap((each) => (serves(record, each, cluster) ? each.node : [])).sort()
+}
+
+function runningOn({ name, assignments }: Project, cluster: Cluster): readonly string[] {
+  const runs = (node: string): boolean =>
+    statusOf(cluster, node) === 'up' && cluster.reportsOf(name).get(node)?.running != null
+  return assignments.flatMap(({ node, version }) => (version !== null && runs(node) ? node : [])).sort()
 }
 
 function canMove(record: Project, cluster: Cluster): boolean {

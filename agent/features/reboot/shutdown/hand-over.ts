@@ -34,11 +34,12 @@ export const UNTIL_MS = {
   listening: 2_000,
   /** Proxies notice the drain meanwhile, and a holder that shuts down a little later still finds its standby. */
   staying: 5_000,
-  leases: 30_000,
   moves: 120_000,
   stops: 240_000,
   end: 280_000,
 } as const
+/** How long the drain, the leases and leadership are waited for, once no project is moving. */
+export const LEASES_MS = 30_000
 const SENDING_MS = 60_000
 /** An election takes less. A longer wait would use up the time that the guard leaves a project for a clean stop. */
 const LEADERLESS_MS = 3_000
@@ -49,6 +50,7 @@ export class HandOver {
   readonly #with: HandOverCollaborators
   readonly #begunAtMs: number
   #hadLeaderAtMs = 0
+  #wasMovingAtMs = 0
 
   constructor(collaborators: HandOverCollaborators) {
     this.#with = collaborators
@@ -95,15 +97,16 @@ export class HandOver {
     if (leader === null)
       return this.#elapsedMs - this.#hadLeaderAtMs < LEADERLESS_MS ? ['there is no leader'] : []
     this.#hadLeaderAtMs = this.#elapsedMs
-    const isEarly = this.#elapsedMs < UNTIL_MS.leases
-    if (isEarly && !cordoned.includes(id)) {
+    const moving = projects?.toMove() ?? []
+    if (moving.length > 0) this.#wasMovingAtMs = this.#elapsedMs
+    if (this.#elapsedMs - this.#wasMovingAtMs >= LEASES_MS) return []
+    if (!cordoned.includes(id)) {
       await drainForShutdown(client, membership.local(), conditions.onlyCopies(), {
         timeoutMs: LEADERLESS_MS,
       }).catch((err) => log.debug({ err }, 'this node cannot drain itself yet'))
       return ['the drain begins']
     }
-    const brief = isEarly ? [...conditions.heldForCluster(), ...(projects?.toDisarm() ?? [])] : []
-    return [...(projects?.toMove() ?? []), ...brief]
+    return [...moving, ...conditions.heldForCluster(), ...(projects?.toDisarm() ?? [])]
   }
 
   #busyHosts(): readonly string[] {

@@ -3,10 +3,12 @@ import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { setImmediate as turn } from 'node:timers/promises'
 import t from 'tap'
+import { hostsOfProjects } from '../../../../agent/features/projects/drill/view.ts'
 import { drainForShutdown, endShutdownDrain } from '../../../../agent/features/reboot/shutdown/drain.ts'
 import { HandOver } from '../../../../agent/features/reboot/shutdown/hand-over.ts'
 import { cordonCommand, uncordonCommand } from '../../../../consensus/client.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
+import { StandbyModel } from '../../../providers/projects/schedule/standby/model.ts'
 import { runInProcess } from '../../cli/run.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 
@@ -73,6 +75,18 @@ t.test('a host waits for its projects and its leases, and says what has moved', 
   })
   t.equal(steps, 'busy@0 drain@2 stop@11 send@11 done@11 off@11')
   t.ok(lines.includes('moved: "shop" now runs on n2'))
+})
+
+t.test('the wait for leases counts from the end of a slow move', async (t) => {
+  const { steps } = await play({ 0: { moving: ['shop'], held: ['lease'] }, 60.5: { moving: [] } })
+  t.match(steps, 'drain@2 stop@90 ')
+})
+
+t.test('a project counts as running while it is being disarmed', async (t) => {
+  const model = new StandbyModel().deploy('good', { isWanted: true }).pass(20)
+  Object.assign(model.host('n2'), { shutdown: 'busy', isCordoned: true })
+  const [{ hosts, runningOn }] = hostsOfProjects(model.pass(1).cluster)
+  t.same([hosts, runningOn], [[], ['n1']])
 })
 
 t.test('a single host waits for nothing', async (t) => {

@@ -29,7 +29,15 @@ t.test('two hosts with one vote shut down', async (t) => {
 
   t.match(await shutDown(n1), { code: 0, err: /n1 goes down after [\d.]+ s\n$/ })
   t.match(await n2.run('kv', 'put', 'a', 'b'), { code: 0 }, 'the vote has moved to the host that stays')
+  await n2.stop()
   await n1.start()
+  const checks = await (await fetch(`http://${n1.address}/v1/health/node/n1?stale`)).json()
+  t.same(
+    checks.map(({ CheckID }) => CheckID),
+    ['serfHealth'],
+    'a host that boots without a quorum receives traffic',
+  )
+  await n2.start()
   await shows(n1, 'learner,leader')
 
   for (const { err } of await Promise.all([n1, n2].map(shutDown)))

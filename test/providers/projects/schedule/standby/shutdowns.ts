@@ -1,6 +1,6 @@
 /* Orderly shutdowns of model hosts. They follow `agent/features/reboot/shutdown/hand-over.ts`, and wait by the scheduler's real rules. */
 
-import { UNTIL_MS } from '../../../../../agent/features/reboot/shutdown/hand-over.ts'
+import { LEASES_MS, UNTIL_MS } from '../../../../../agent/features/reboot/shutdown/hand-over.ts'
 import { dataHolderOf, epochOf, isPooled } from '../../../../../providers/projects/model/pooled.ts'
 import { isDisarming, isHandedOver } from '../../../../../providers/projects/schedule/shutdown.ts'
 import type { StandbyModel } from './model.ts'
@@ -39,11 +39,13 @@ function* handOver(model: StandbyModel, host: StandbyHost, begunMs: number): Gen
   // Without its agent or its network, a host that shuts down is like one that loses power.
   if (!host.isReachable) return void model.set(name, 'off')
   const { isCordoned } = host
+  let wasMovingAtMs = 0
   host.shutdown = 'busy'
   while (isBefore(UNTIL_MS.listening)) yield
   while (isBefore(UNTIL_MS.moves) && host.isConnected && others().some(({ shutdown }) => shutdown === null)) {
     host.isCordoned = true
-    if (!holds(isHandedOver) && !(isBefore(UNTIL_MS.leases) && holds(isDisarming))) break
+    if (holds(isHandedOver)) wasMovingAtMs = model.nowMs - begunMs
+    else if (!isBefore(wasMovingAtMs + LEASES_MS) || !holds(isDisarming)) break
     yield
   }
   host.stopForShutdown()
