@@ -79,9 +79,13 @@ export const TRUTH: Group = {
         await makeImages(n1, 'busybox')
         await deploy(site, 'pair', { services: { db: server(), web: server() } }, '--on db=n1 --on web=n3')
         await shows(site, 'projects', /^pair +running/m)
-        const link = await n1.must('docker pause $(docker ps -qf label=io.constellation.link)')
+        // The agent would mend a stopped or paused link at once, but it waits for one that hangs.
+        const pids = await n1.must(
+          'docker top $(docker ps -qf label=io.constellation.link) -o pid | tail -n +2 | xargs',
+        )
+        await n1.must(`kill -STOP ${pids}`)
         await shows(site, 'status', /^pair is down: db: n1: the link/)
-        await n1.run(`docker unpause ${link}`)
+        await n1.run(`kill -CONT ${pids}`)
         await shows(site, 'projects', /^pair +running/m)
         await site.command('projects remove pair --volumes --yes')
       },
