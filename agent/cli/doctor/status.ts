@@ -52,20 +52,20 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
   io.exitCode = exitCodeOf(findings)
   const { cluster, leader, drill } = self
   const status = verdict(findings, outages)
+  // Without a majority no lease is renewed, and the agent knows only who held it last.
+  const isLed = leader !== null && !findings.some(({ code }) => code === 'no-quorum')
   if (options.json === true)
     return io.writeJson({
       status,
       cluster,
       node,
-      leader,
+      leader: isLed ? leader : null,
       drill,
       hosts: hosts.map(hostOf),
       services,
       findings,
       outages,
     })
-  // Without a majority no lease is renewed, and the agent knows only who held it last.
-  const isLed = leader !== null && !findings.some(({ code }) => code === 'no-quorum')
   const present = hosts.filter((host) => host.status !== 'left' || host.role !== 'none')
   io.print(
     paragraphs([
@@ -82,11 +82,16 @@ export async function showStatus(options: ClientOptions, io: CliIo): Promise<voi
               .map(drainedLine)
           : [drillLine(record(drill))]),
       ],
-      hostLines(isLed ? present : present.map((host) => ({ ...host, leases: 'unknown' }))),
+      hostLines(isLed ? present : present.map(withoutLeader)),
       findingLines(findings),
       [`status: ${status}`],
     ]),
   )
+}
+
+/** A host without a vote remembers its last leader for as long as it hears of no other. */
+function withoutLeader(host: AnswerFields): AnswerFields {
+  return { ...host, role: host.role === 'leader' ? 'voter' : host.role, leases: 'unknown' }
 }
 
 function drainedLine({ name }: AnswerFields): string {

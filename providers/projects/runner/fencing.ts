@@ -19,7 +19,8 @@ export function fencingOf(context: CopyContext, interrupt: () => void): Loop {
       (each) => each.isUp && context.needsLease(each),
     )
     if (running.length === 0 || !mustStop()) return 0
-    log.warn({ project: context.name }, `stopping the project "${context.name}": ${fence.note(context.name)}`)
+    const why = context.isWrittenOff ? 'the cluster has gone on without this host' : fence.note(context.name)
+    log.warn({ project: context.name }, `stopping the project "${context.name}": ${why}`)
     await Promise.all(running.map((each) => context.containers.stop(each, fence.graceSeconds, signal)))
     return running.length
   }

@@ -120,11 +120,13 @@ async function pulledCable(site: ProjectSite, n1: Host, n2: Host): Promise<void>
   assert.deepEqual(await gitea.verify(), [])
   assert.equal(
     await n2.must(
-      'find /var/lib/constellation-projects/.pools -path "*-unsent/*" -name cut-off -exec cat {} +',
+      'find /var/lib/constellation-projects/.pools/*/btrfs/snapshots/*-unsent -name cut-off -exec cat {} +',
     ),
     'aside',
   )
-  await statusShows(n2, /"notes", of which the cluster has no record/)
+  await eventually('n2 reports the project that n1 never knew', async () =>
+    assert.match(JSON.stringify(await api(n2, 'findings')), /project-unknown/),
+  )
   await n2.must('docker volume inspect notes_notes')
 }
 
@@ -190,7 +192,7 @@ async function bootsAndWaits({ lab }: ProjectSite, holder: Host): Promise<number
 /** Types the command that `status` names. */
 async function takeOver(survivor: Host): Promise<void> {
   const command = `projects takeover ${gitea.name}`
-  await statusShows(survivor, new RegExp(command))
+  await statusShows(survivor, new RegExp(command), / failed \S+ (voter|learner)/)
   assert.match(await type(survivor, `${command} --yes`), /The copy on n\d is .* old.*may run twice.*Done/s)
 }
 
