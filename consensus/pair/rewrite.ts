@@ -15,6 +15,7 @@ export async function takeOverIn(store: LogStore, round: number): Promise<void> 
   if (beginning === null) throw refused('the members of the cluster have changed meanwhile')
   if (examined.state.seal !== null) throw refused('the cluster is moving to etcd')
   if (beginning.round > ROUND_MAX) throw refused('the cluster has had too many takeovers')
+  examined.state.restartAt(beginning.index)
   await begin(store, examined, beginning)
 }
 
@@ -46,7 +47,6 @@ function begin(
   clusterId = survivor.clusterId,
 ): Promise<void> {
   state.seal = null
-  state.skip(meta.index)
   const identity = { nodeId: survivor.nodeId, clusterId, era: round * ERAS_PER_ROUND }
   return store.initialise(identity, meta, state.snapshot(), { term: meta.term, vote: '', commit: meta.index })
 }

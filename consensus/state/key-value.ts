@@ -170,6 +170,13 @@ export class KeyValueTable {
     return { tableIndex: this.tableIndex, floor: this.#tombstones.floor }
   }
 
+  /** From now on every prefix counts as changed at `index`. */
+  forgetHistory(index: number): void {
+    this.#tombstones = new Tombstones()
+    this.#newest.clear()
+    this.restoreMarks({ tableIndex: index, floor: index })
+  }
+
   /** Call this after everything else was restored. */
   restoreMarks(marks: Marks): void {
     this.#tombstones.floor = marks.floor

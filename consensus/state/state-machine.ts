@@ -165,6 +165,14 @@ export class StateMachine implements StateView {
     this.appliedIndex = index
   }
 
+  /** As `skip`, for a takeover. Readers may have seen changes that it undoes, so all prefixes and the sessions count as changed. */
+  restartAt(index: number): void {
+    this.skip(index)
+    this.sessionsIndex = index
+    this.#kv.forgetHistory(index)
+    this.#recent.reset(index)
+  }
+
   /** Applies one command. A repeated one (same origin and sequence) gets the answer of the first. */
   apply(index: number, record: LogRecord): Applied {
     this.appliedIndex = index

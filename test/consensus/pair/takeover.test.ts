@@ -1,7 +1,10 @@
 import t, { type Test } from 'tap'
+import { OwnAccessCopy } from '../../../agent/security/access/state/own-copy.ts'
+import { ACCESS_PREFIX } from '../../../consensus/client.ts'
 import { INDEXES_PER_ROUND } from '../../../consensus/pair/rounds.ts'
+import { RecordMap } from '../../../consensus/records/record-map.ts'
 import { until } from '../../until.ts'
-import { get, set } from '../cluster.ts'
+import { get, set, silent } from '../cluster.ts'
 import { Hosts } from '../engines/hosts.ts'
 import { operationOf } from '../network.ts'
 
@@ -83,6 +86,32 @@ t.test('a leader that was only cut off gives way, and sets aside what it wrote a
   await agree(hosts, 'new')
   t.strictSame([...seen], ['returning', 'current'])
   t.strictSame(setAside(hosts), ['a: alone'])
+})
+
+t.test('the copies that the old leader keeps of records and access rules lose what was undone', async (t) => {
+  const hosts = await pairOf(t)
+  const client = hosts.client('a')
+  const key = `${ACCESS_PREFIX}rule`
+  await hosts.client('b').propose(set(key, 'shared'))
+  await get(hosts.client('b'), key)
+  const collaborators = { client, log: silent, onChange: () => {} }
+  const records = new RecordMap(
+    { prefix: ACCESS_PREFIX, decode: ({ value }) => `${Buffer.from(value)}` },
+    collaborators,
+  )
+  const access = new OwnAccessCopy(t.testdir(), collaborators)
+  const copies = async () => {
+    await records.refresh('default')
+    return [records.values.get('rule'), (await access.current({})).entries.get(key)?.text]
+  }
+  hosts.network.partition(['a'], ['b'])
+  await client.propose(set(key, 'alone'))
+  t.strictSame(await copies(), ['alone', 'alone'])
+  await takeOver(hosts, 'b', 'new')
+  hosts.network.heal()
+  await agree(hosts, 'new')
+  t.strictSame(await copies(), ['shared', 'shared'])
+  await access.stop()
 })
 
 t.test('of two nodes that took over from each other, the one with the higher indexes stays', async (t) => {

@@ -169,5 +169,9 @@ export class OwnAccessCopy {
 function isUnchanged(view: StateView, { entries, index }: Directory): boolean {
   if (view.kvPrefixIndex(ACCESS_PREFIX) === index) return true
   const present = view.kvList(ACCESS_PREFIX)
-  return present.length === entries.size && present.every(({ modifyIndex }) => modifyIndex <= index)
+  // A takeover can bring an older version of an entry back.
+  return (
+    present.length === entries.size &&
+    present.every(({ key, modifyIndex }) => modifyIndex === entries.get(key)?.modifyIndex)
+  )
 }

@@ -27,6 +27,7 @@ const DOORS: readonly (readonly [line: string, body?: unknown])[] = [
   ['PUT /api/v1/settings', { 'kv.keys_max': 5000 }],
   ['PUT /api/v1/settings/adopt'],
   ['PUT /api/v1/engine?to=raft'],
+  ['POST /api/v1/raft/takeover', {}],
   ['PUT /v1/agent/join/127.0.0.1'],
   ['PUT /v1/agent/check/register', SCRIPT],
   ['PUT /v1/agent/service/register', { Name: 's', Check: SCRIPT }],
