@@ -6,7 +6,7 @@ import type { HostOperation } from '../operation.ts'
 import { violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
 import { afterReturn, allowTakeover, forEach } from './hosts.ts'
-import { poolsOf, standbyNow } from './pools.ts'
+import { poolsOf, readyPoolsOn, standbyNow } from './pools.ts'
 
 /** A shutdown may take five minutes. */
 const REBOOT_MS_MAX = 420_000
@@ -78,21 +78,17 @@ export const ORDINARY = {
           pool.play.report(violation('takeover', 'needless', `a restart of Docker has moved ${pool.name}`))
     },
   },
-  /** `sick n1 hang|stop`: Docker hangs or stays stopped until the armed projects have left. Only `stop` may lose the last markers. */
+  /** `sick n1 hang|stop [must]`: Docker hangs or stays stopped until the armed projects have left. Only `stop` may lose the last markers. */
   sick: {
     weight: 1.5,
     clusterSize: 3,
     draw: (dice) => [dice.pick(['hang', 'hang', 'stop'])],
-    async run(cluster, plays, host, how) {
+    async run(cluster, plays, host, how, mark) {
       const { begin, end } = SICKNESSES[how as keyof typeof SICKNESSES]
       const [witness] = cluster.hosts.filter((other) => other !== host)
-      // A standby that has lost its port or its images may not have noticed that yet.
-      const armed = (await poolsOf(plays)).filter(
-        ({ standby: { holder, state, node }, project }) =>
-          holder === host.name &&
-          state === 'armed' &&
-          project.blocked.size === 0 &&
-          !cluster.disturbedMs.has(node ?? ''),
+      // A standby that has lost its images may not have noticed that yet.
+      const armed = (await readyPoolsOn(host, plays, 'armed', mark)).filter(
+        ({ standby }) => !cluster.disturbedMs.has(standby.node ?? ''),
       )
       if (armed.length === 0) return false
       await checkAndWrite(plays)

@@ -8,23 +8,20 @@ import { markerFile } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import { violation } from '../oracle.ts'
 import { afterReturn, LOSS_SLACK_MS, untilMissed } from './hosts.ts'
-import { type Pool, poolsOf, standbyNow, unsentOf } from './pools.ts'
+import { type Pool, readyPoolsOn, standbyNow, unsentOf } from './pools.ts'
 
 const RETURN_MS_MAX = 120_000
 
 export const PAIR = {
-  /** `lose n1`: the host loses its cable, writes markers that it cannot send, and loses its power. */
+  /** `lose n1 [must]`: the host loses its cable, writes markers that it cannot send, and loses its power. */
   lose: {
     weight: 12,
     clusterSize: 2,
-    async run(cluster, plays, host) {
+    async run(cluster, plays, host, mark) {
       const [survivor] = cluster.hosts.filter((other) => other !== host)
       const ran = plays.flatMap(({ projects }) => projects.filter(({ mustRun }) => mustRun))
+      const held = await readyPoolsOn(host, plays, 'manual', mark)
       const askedMs = Date.now()
-      const held = (await poolsOf(plays)).filter(
-        ({ standby: { holder, state }, project }) =>
-          holder === host.name && state === 'manual' && project.blocked.size === 0,
-      )
       await host.pullCable()
       const unsent = new Map<Pool, readonly string[]>()
       await Promise.all(plays.map((play) => play.check(play.projects)))

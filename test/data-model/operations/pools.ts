@@ -1,5 +1,6 @@
 /* What the product says about the pools of all sequences, for the operations that expect a takeover or forbid one. */
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProjectDetail } from '../../../agent/features/projects/api/answers.ts'
 import type { PoolSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
 import { api } from '../../lab/contenders/constellation.ts'
@@ -7,6 +8,8 @@ import type { Host } from '../../real/hosts/host.ts'
 import type { Project } from '../model.ts'
 import type { Play } from '../play.ts'
 import { forEach } from './hosts.ts'
+
+const READY_MS_MAX = 60_000
 
 /** A group with a standby, as it was at one moment. */
 export interface Pool {
@@ -26,6 +29,32 @@ export async function poolsOf(plays: readonly Play[]): Promise<Pool[]> {
       if (standby?.epoch) pools.push({ play, project, name: summary.name, standby })
   })
   return pools
+}
+
+/**
+ * Returns the pools of a holder whose standby is in this state. A standby that has just returned is given time to get there.
+ * @param mark the word `must` in a written sequence, which would otherwise pass without a takeover
+ * @throws Error if there must be such a pool, and there is none
+ */
+export async function readyPoolsOn(
+  host: Host,
+  plays: readonly Play[],
+  state: 'armed' | 'manual',
+  mark?: string,
+): Promise<Pool[]> {
+  for (const endMs = Date.now() + READY_MS_MAX; ; await sleep(1000)) {
+    // A standby whose port is taken may not have noticed that yet.
+    const held = (await poolsOf(plays)).filter(
+      ({ standby, project }) => standby.holder === host.name && project.blocked.size === 0,
+    )
+    if (Date.now() < endMs && !held.every(({ standby }) => ['armed', 'manual'].includes(standby.state)))
+      continue
+    const ready = held.filter(({ standby }) => standby.state === state)
+    if (ready.length > 0 || mark !== 'must') return ready
+    throw new Error(
+      `${host.name} holds no pool that is ${state}: ${JSON.stringify(held.map(({ standby }) => standby))}`,
+    )
+  }
 }
 
 /** Returns what a host says about the standby of a pool now. */
