@@ -24,6 +24,13 @@ export function pairHooks(core: () => Core): PairHooks {
       const wanted = await Promise.all(core().otherHostWaits.map((waitMs) => waitMs()))
       return Math.max(expectsTakeovers(core()) ? WAIT_MS_MIN : 0, ...wanted)
     },
+    // The membership forgets a host that has left or was away for long, and that host may have taken over since.
+    locate: (other) => {
+      const { membership, peerNames, mesh } = core()
+      const known = peerNames.get(other)
+      if (known !== undefined && membership.get(other) === undefined && expectsTakeovers(core()))
+        mesh.setAddress(other, known.address)
+    },
     setAside: (keys) => setAside(core().config.dataDir, core().backups.archiveOf(keys)),
   }
 }

@@ -20,6 +20,8 @@ const TICKS = { waiting: 2, returning: 2, unconfirmed: 10, current: 50, answer: 
 export interface PairHooks {
   /** How long this node waits at its start for word from the other node, before it leads without. */
   readonly waitMs: () => Promise<number>
+  /** Called before each question, so that the transport has an address for the other node. */
+  readonly locate?: (other: string) => void
   /** Durably saves the keys of a log that this node gives up. */
   readonly setAside: (keys: SavedKeys) => Promise<void>
 }
@@ -196,6 +198,7 @@ export class Pair {
 
   /** Null if the other node does not answer. */
   async #ask(other: string, timeoutMs: number): Promise<Position | null> {
+    this.#with.locate?.(other)
     const call = { timeoutMs: Math.ceil(timeoutMs), signal: this.#stopped.signal }
     const position = await callRpc(this.#with.transport, other, { op: 'position' }, call).catch(
       // A release that refuses the question cannot have taken over.

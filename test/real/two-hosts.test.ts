@@ -93,7 +93,7 @@ void t.test('two hosts take over from each other, with access control', { timeou
 
   await n2.kill()
   const interrupted = takeOver(n1).catch(() => {})
-  await until(() => n1.logText().includes('has taken the cluster over'))
+  await until(() => n1.logText().includes('this node has taken the cluster over'))
   await n1.kill()
   await interrupted
   n1.start()

@@ -56,3 +56,16 @@ t.test('the voter reports that it lacks word from the other host', async (t) => 
     )
   t.strictSame(['waiting', 'unconfirmed', 'current'].map(codes), [['pair-waiting'], ['pair-unconfirmed'], []])
 })
+
+t.test('the other host is dialled at its last address once the membership has forgotten it', async (t) => {
+  const addresses = new Map<string, string>()
+  const membership = new Map([['n2', {}]])
+  const peerNames = new Map([['n2', { address: 'n2.test:7946' }]])
+  const mesh = { setAddress: addresses.set.bind(addresses) }
+  const { locate } = pairHooks(() => ({ access: { projectHosts: ['n1'] }, membership, peerNames, mesh }))
+  locate('n2')
+  t.equal(addresses.size, 0)
+  membership.clear()
+  locate('n2')
+  t.equal(addresses.get('n2'), 'n2.test:7946')
+})

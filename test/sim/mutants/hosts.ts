@@ -16,7 +16,7 @@ export const hostMutants: readonly Mutant[] = [
     from: 'if (signs !== this.#signsOfLife)',
     to: 'if (false)',
   }),
-  bug('takeover-untold', 'a host that is taking over tells the other that its log is current', 600, {
+  bug('takeover-untold', 'a host that is taking over tells the other that its log is current', 100, {
     file: 'consensus/engines/engine-host.ts',
     from: 'if (this.#move !== null) await this.#move',
     to: '',
