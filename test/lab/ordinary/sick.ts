@@ -100,7 +100,7 @@ const RESTART: Scene<ProjectSite> = {
     const plainMs = await downtimeOf(plain)
     await asAdmin(n2, 'cd plain; docker compose down --volumes')
 
-    // A project that has never moved has no `start_interval`, which makes it the slowest case.
+    // The database of a project that has never moved has no `start_interval`, which is the slowest case.
     const gitea = await giteaOf(site)
     const { epoch } = await gitea.armed()
     const ownMs = await downtimeOf(gitea.writer)
@@ -122,6 +122,8 @@ const HANG = takeover(
     await site.write('mailer', { 'compose.yaml': MAILER }, holder)
     await site.command(`deploy ./mailer --once --on ${holder.name},${standby.name} --copies 1`, holder)
     if (!mailer.watch.hosts.includes(holder)) await site.command(`projects move mailer ${holder.name} --yes`)
+    await eventually('the spare has the image', () => standby.must('docker images | grep busybox'))
+    await gitea.armed()
     const isReported = async (): Promise<void> => {
       await sleep(2000)
       const { findings } = await api<{ findings: { code: string }[] }>(standby, 'findings')

@@ -1,3 +1,4 @@
+import { isPooled } from '../../model/pooled.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { createNetworks } from '../networks/networks.ts'
 import { spanningOf, withAddresses, withNameServer } from '../networks/spanning.ts'
@@ -56,7 +57,8 @@ async function runCompose(
 
 /**
  * Returns the service, with early health checks if its data come from a snapshot or a move. On empty data, an early check could pass against
- * the temporary server with which a database image initialises itself.
+ * the temporary server with which a database image initialises itself. A service with HTTP routes has no such server, so in a project with a
+ * standby it always gets early checks. They make up for the time that the lease and the order of starts cost after a restart of Docker.
  */
 async function withEarlyChecks(
   context: CopyContext,
@@ -68,7 +70,10 @@ async function withEarlyChecks(
     context.hasMovedIn &&
     service.data.every(({ key }) => context.project.homes.some(({ places }) => key in places))
   const hasData = isMoved || context.project.standby?.epochs.at(-1)?.base != null
-  if (!hasData || !hasStartInterval()) return service
+  const isVisited =
+    isPooled(context.project) &&
+    Object.keys(service.definition.labels ?? {}).some((label) => label.startsWith('traefik.http.'))
+  if (!(hasData || isVisited) || !hasStartInterval()) return service
   const { Config } = await engine.use(signal, (client, abortSignal) =>
     client.getImage(service.definition.image ?? '').inspect({ abortSignal } as object),
   )
