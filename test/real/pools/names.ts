@@ -25,7 +25,7 @@ export async function poolNameScenario(t: Test, site: PoolSite): Promise<void> {
     now: () => ({ bootId: 'first', uptimeMs: performance.now(), wallMs: Date.now() }),
   }
   const standbys = new Standbys(host, {
-    store: { pools: { values: new Map() } },
+    store: { projects: { values: new Map() }, pools: { values: new Map() } },
     isAlive: () => false,
     onChange: () => {},
   })

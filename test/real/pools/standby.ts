@@ -82,6 +82,15 @@ class World {
     },
   }) as PooledProject
 
+  /** Runs `work` while the stores have an earlier record, as they do without a leader or after a restore of the cluster. */
+  withRecord(record: PooledProject, work: () => Promise<unknown>): Promise<unknown> {
+    const latest = this.record
+    this.record = record
+    return work().finally(() => {
+      this.record = latest
+    })
+  }
+
   /** Records the epoch that a host has offered. */
   begin(node: string, { epoch, places }): void {
     const { standby } = this.record
@@ -138,7 +147,12 @@ t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t)
     { name: 'NotYet' },
     'with the lease, the old holder learns of the takeover from the leader',
   )
-  await t.rejects(a.open(stale, false), { name: 'NotYet' }, 'and without it, from the standby')
+  await t.rejects(a.open(stale, false), /continues on b/, 'without it, from its own copy of the records')
+  await t.rejects(
+    world.withRecord(stale, () => a.open(stale, false)),
+    { name: 'NotYet', message: 'b has newer data' },
+    'or from the standby',
+  )
 
   const ofFormerPool = { ...world.record, standby: { ...world.record.standby, pool: 'shop.main.former' } }
   await t.rejects(b.open(ofFormerPool), { name: 'NotYet' }, 'the same epoch of a former pool does not count')
@@ -151,8 +165,9 @@ t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t)
     'sent\nunsent',
     'the old holder keeps its unsent writes',
   )
+  const restored = { ...stale, standby: { ...stale.standby, node: null } }
   await t.rejects(
-    a.open({ ...stale, standby: { ...stale.standby, node: null } }, false),
+    world.withRecord(restored, () => a.open(restored, false)),
     /has gone on since/,
     'a restored record starts nothing',
   )
