@@ -31,7 +31,10 @@ t.test('two hosts with one vote shut down', async (t) => {
   t.match(await n2.run('kv', 'put', 'a', 'b'), { code: 0 }, 'the vote has moved to the host that stays')
   await n2.stop()
   await n1.start()
-  const checks = await (await fetch(`http://${n1.address}/v1/health/node/n1?stale`)).json()
+  const checks = await until(
+    async () => (await fetch(`http://${n1.address}/v1/health/node/n1?stale`)).json(),
+    { within: 60_000 },
+  )
   t.same(
     checks.map(({ CheckID }) => CheckID),
     ['serfHealth'],
