@@ -66,7 +66,7 @@ t.test('init founds a cluster, and changes nothing the second time', async (t) =
   const before = files()
   const { out } = await n1.run('init')
   first = /sudo constellation join ([a-z0-9_]+)\n/.exec(out)?.[1] ?? ''
-  t.match(out, /up to 10 hosts until .*three survive one/s)
+  t.match(out, /up to 10 hosts until .*with three it is automatic/s)
   t.equal(files(), before)
 })
 
