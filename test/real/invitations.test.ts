@@ -281,6 +281,11 @@ t.test('a reinstalled host replaces its dead self, through whichever member answ
 
 t.test('with access control on, the three commands need no token of it', async (t) => {
   await n3.start()
+  // The replacement has left one voter, and the last test needs n2 to have its vote back.
+  await until(async () => {
+    const { peers } = await (await fetch(`http://${n1.http}/api/v1/raft`)).json()
+    return peers.filter(({ voter }) => voter).length === 3
+  })
   await until(async () => (await n1.client('access', 'enable')).code === 0)
   t.match(await n1.run('init'), { code: 0, out: /constellation join/ })
   const host = await newHost('e')
