@@ -103,7 +103,7 @@ export class StartGate {
     })
   }
 
-  #openAfter(delayMs: number): void {
+  #openAfter(delayMs: number, wasOn = false): void {
     const { timers, isOtherHostOn, log } = this.#with
     if (!Number.isFinite(delayMs)) return
     this.#timer = timers.after(delayMs, async () => {
@@ -113,7 +113,8 @@ export class StartGate {
       log.warn(
         'no project starts, because the other host is on and confirms nothing; it may have revoked this host',
       )
-      this.#openAfter(this.#options.bootWaitMs())
+      // A host that is shut out for a whole wait stops looking, or it would start at the other host's next reboot or upgrade.
+      if (!wasOn) this.#openAfter(this.#options.bootWaitMs(), true)
     })
   }
 

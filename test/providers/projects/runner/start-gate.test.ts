@@ -65,6 +65,15 @@ t.test('the wait lasts while the other host is on, as when it has revoked this o
   t.same([await runsAfter(119), await runsAfter(1)], [false, true])
 })
 
+t.test('a host that was shut out for a whole wait does not start when the other host reboots', async (t) => {
+  const { gate, world, runsAfter } = (await hostWith(t))('second')
+  world.isOtherOn = true
+  t.same([await runsAfter(120), await runsAfter(120)], [false, false])
+  world.isOtherOn = false
+  t.notOk(await runsAfter(600))
+  t.ok(gate.isWaiting, 'a user can still end the wait')
+})
+
 t.test('a host of a larger cluster does not wait', async (t) => {
   const { world, runsAfter } = (await hostWith(t))('second')
   world.pair = undefined
