@@ -169,8 +169,6 @@ export interface Move {
   readonly sinceMs: number
   /** What the move does with the pool of a project that has a standby. `from` and `to` may then be the same host. */
   readonly kind?: PoolMoveKind
-  /** Of a takeover from a holder that has shut down in order: it switches only if the standby has all writes. */
-  readonly isLossless?: true
   /** Of a takeover from a sick holder: as `Sickness.quietMs`. The standby's copy may be older by this time. */
   readonly quietMs?: number
   /** Of a restore: the pool snapshot to go back to. */

@@ -5,7 +5,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../../runtime/errors.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import { median } from '../../real/thirty/table.ts'
-import { until } from '../../until.ts'
 import { api } from '../contenders/constellation.ts'
 import type { Group } from '../projects/groups.ts'
 import { crown } from '../projects/once.ts'
@@ -141,7 +140,12 @@ async function shutDownAll(gitea: Gitea, { off, boots }: (typeof UPS_CASES)[numb
       if (isAtOnce) equal(watch.changes.length, changes + 1, 'Gitea has done more than stop')
       for (const role of boots) {
         if (isAtOnce && role === 'holder' && role === boots.at(-1))
-          await until(() => watch.hosts.includes(standby), { within: 180_000, why: 'the standby takes over' })
+          await eventually(
+            'the standby waits for the holder',
+            async () =>
+              match(await hosts.third.must(`constellation projects ${gitea.name}`), /cannot tell how much/),
+            180_000,
+          )
         await hosts[role].boot()
       }
       await gitea.armed()
@@ -150,7 +154,7 @@ async function shutDownAll(gitea: Gitea, { off, boots }: (typeof UPS_CASES)[numb
   for (const host of site.lab.hosts) await tellHandOver(site, host)
   await requireReturn(gitea)
   const moves = (await gitea.armed()).epoch - epoch
-  if (moves > 1) throw new Error(`Gitea has moved ${moves} times`)
+  if (moves > (isAtOnce ? 0 : 1)) throw new Error(`Gitea has moved ${moves} times`)
 }
 
 async function reboot(host: Host): Promise<void> {

@@ -39,8 +39,8 @@ export class ShutdownMarks {
   }
 
   /**
-   * Withdraws the mark before a start. Under the lease that must be committed, or the standby could later take over with the old
-   * snapshot. A leader must have confirmed the store. @throws NotYet
+   * Withdraws the mark before a start. Under the lease that must be committed, or a mark without a snapshot would block the next
+   * takeover. A leader must have confirmed the store. @throws NotYet
    */
   async withdraw(name: string, isUnderLease: boolean): Promise<void> {
     if (this.#changed.get(name)) throw new NotYet(SHUTTING_DOWN)

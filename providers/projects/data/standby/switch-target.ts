@@ -68,13 +68,6 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
     }
     const copy = pool.bestCopy(project)
     if (copy === undefined) throw refusal(`${node} has no copy`)
-    // The scheduler compares the copy with the holder's last snapshot.
-    if (move.isLossless)
-      return offering(
-        attempt,
-        `it has taken over with all that ${move.from} had written until its shutdown`,
-        copy.name,
-      )
     const [age, certainMs] = [lasting(keeper.status?.ageMs ?? 0), keeper.certainAgeMs]
     if (move.kind === 'takeover' && certainMs === null)
       throw refusal(

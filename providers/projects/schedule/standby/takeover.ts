@@ -99,9 +99,9 @@ export function takeOver(project: Project, cluster: SchedulerView): Project {
   const isAwaited = statusOf(cluster, dataHolderOf(project)) === 'up' || stage !== undefined
   if (isAwaited && stage !== 'released' && cluster.lasted('leaseless') < LEASELESS_MS) return project
   if (isShuttingDown(cluster, node)) return project
-  const isLossless = shutdownMarkOf(project, cluster) !== null
+  const hasShutDown = shutdownMarkOf(project, cluster) !== null
   // A holder that has booted again may still be waiting for Docker.
-  if (isLossless && nodeOf(cluster, copy.node)?.isAlive && cluster.lasted('booting') < LEASELESS_MS)
+  if (hasShutDown && nodeOf(cluster, copy.node)?.isAlive && cluster.lasted('booting') < LEASELESS_MS)
     return project
   return withPoolMove(
     project,
@@ -109,7 +109,6 @@ export function takeOver(project: Project, cluster: SchedulerView): Project {
       kind: 'takeover',
       to: node,
       step: 'copying',
-      ...(isLossless && { isLossless }),
       ...(quietMs && { quietMs }),
     },
     cluster,

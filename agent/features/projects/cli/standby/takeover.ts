@@ -57,9 +57,7 @@ export async function runWithoutQuorum(io: CliIo, address: string, options: Aski
   await warnAndConfirm(io, address, options, [
     `${holder} cannot tell whether ${other ?? 'another host'} has taken over. Go ahead only if that host is off.`,
     `If it has taken over, ${address} runs twice, and all that is written on ${holder} is set aside when the hosts meet again.`,
-    plan
-      ? `The other projects of ${holder} start too.`
-      : `Keep ${holder} on until the other hosts are back, or the standby may take over without its new writes.`,
+    ...(plan ? [`The other projects of ${holder} start too.`] : []),
   ])
   const project = await call<ProjectDetail>(api, pathOf(name, 'start-without-quorum'), { method: 'POST' })
   if (options.json === true) io.writeJson({ project })

@@ -94,7 +94,7 @@ const TAKEOVER: Rules = {
 function whyNotLossless(operation: Operation): Abort | null {
   const { project, move, cluster } = operation
   const mark = move.kind === 'takeover' ? shutdownMarkOf(project, cluster) : null
-  if (mark === null) return move.isLossless ? { result: 'given-up', reason: `${move.from} is back` } : null
+  if (mark === null) return null
   const base = reportOn(operation)?.epoch?.base
   if (base == null || hasWritesOf(base, mark.snapshot ?? '')) return null
   return { result: 'failed', reason: `${move.from} has shut down, and ${move.to} lacks its last writes` }

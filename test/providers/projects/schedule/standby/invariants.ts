@@ -197,7 +197,7 @@ export class Invariants {
       const volume = live.get(epochOf(before))
       if (volume !== undefined) this.#left.set(volume, { host: source, base })
       if (volume !== undefined && isVouched) this.#vouched.add(volume)
-      const hasShutDown = source.keeper.shutDownEpoch === epochOf(before) || before.move?.isLossless
+      const hasShutDown = source.keeper.shutDownEpoch === epochOf(before)
       if (kind === 'takeover' && hasShutDown && !isVouched) {
         demand(base === this.#expected, 'an orderly shutdown loses writes')
         this.reached.add('takeover after a shutdown')

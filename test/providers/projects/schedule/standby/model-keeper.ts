@@ -200,9 +200,7 @@ export class ModelKeeper {
         return offer(pool.snapshot(newestEpoch, 'copy', project.current ?? 0))
       const copy = pool.bestCopy(project)
       const isTooOld =
-        move.kind === 'takeover' &&
-        !move.isLossless &&
-        pool.ageMs(project) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX
+        move.kind === 'takeover' && pool.ageMs(project) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX
       return copy === undefined || isTooOld ? failed('the copy is too old') : offer(copy)
     }
     if (this.#host.fault === 'full') return failed('the disk is full')

@@ -65,13 +65,14 @@ t.test(
   },
 )
 
-t.test('a standby with the last writes takes over after its own boot, however late', async (t) => {
+t.test('a standby that boots first waits, because the holder may have run without a quorum', async (t) => {
   const model = ready()
   shutDown(model, ALL)
-  t.equal(model.pass(600).set('n2', 'up').set('n3', 'up').pass(40).running, 'n2:1')
+  t.equal(model.pass(600).set('n2', 'up').set('n3', 'up').pass(40).status?.state, 'waiting')
+  t.same([model.set('n1', 'up').pass(60).running, model.status?.state], ['n1:1', 'armed'])
 })
 
-t.test('but not if the holder has run the project in between', async (t) => {
+t.test('it also waits if the holder has run the project in between', async (t) => {
   const model = ready()
   shutDown(model, ALL)
   t.ok(
