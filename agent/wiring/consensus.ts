@@ -5,6 +5,7 @@ import { FeedMetrics } from '../../consensus/metrics/feed-metrics.ts'
 import { ReplicaMetrics } from '../../consensus/metrics/metrics.ts'
 import type { PairHooks } from '../../consensus/pair/pair.ts'
 import { LevelStore } from '../../consensus/storage/level-store.ts'
+import { isBehindNat } from '../../discovery/membership/nat.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { zoneIn } from '../../runtime/zones.ts'
 import { ClusterLeases } from '../cluster/lease-eligibility/cluster-leases.ts'
@@ -45,6 +46,7 @@ export function composeConsensus(
       etcd: config.etcd,
       leaseReads: cluster.leaseReads,
       zoneOf: (id) => zoneOfMember(facts, id),
+      isBehindNat: (id) => membership.get(id) === undefined || isBehindNat(membership.get(id)),
       limitsIn(state) {
         const { voters, learners, deadVoterGraceMs, deadLearnerGraceMs } = settings.votingIn(state)
         return { votersTarget: voters, learnersMax: learners, deadVoterGraceMs, deadLearnerGraceMs }

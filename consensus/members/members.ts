@@ -34,6 +34,7 @@ interface MembersOptions {
   readonly aliveMs: number
   readonly askedEvery: AskedEvery
   readonly zoneOf: (id: NodeId) => string | null
+  readonly isBehindNat: (id: NodeId) => boolean
 }
 
 /** `raft`: null until this node belongs to a cluster. */
@@ -168,6 +169,7 @@ export class Members {
         settled: this.#reachability.isSettled(id, now, this.#settleMs),
         flaps: this.#reachability.flaps(id, now),
         zone: this.#options.zoneOf(id),
+        isBehindNat: this.#options.isBehindNat(id),
       }
     })
   }

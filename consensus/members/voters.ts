@@ -17,6 +17,8 @@ export interface Candidate {
   readonly flaps: number
   /** Nodes of one zone may fail together. Null while the leader does not know the zone. */
   readonly zone: string | null
+  /** Other nodes cannot dial it. */
+  readonly isBehindNat?: boolean
 }
 
 interface Pruning {
@@ -72,6 +74,7 @@ export function isCaughtUp(
  *    failures than one fewer.
  * 5. Learners that are gone leave, except in a cluster of two: that learner may have taken over (ADR 65).
  * 6. A voter changes places with a ready learner if that spreads the voters better over the zones.
+ * 7. The only voter changes places with a ready learner if it is behind NAT and the learner is not.
  *
  * `pruning` can keep the nodes that are gone. Then steps 1 and 5 are skipped, and step 2 makes them learners. The
  * number of voters never falls below its `votersMin`.
@@ -106,6 +109,7 @@ export function nextVoterChange(
       ? removal(learners.filter((id) => gone.has(id)))
       : [],
     exchange(voters, candidates, heirs, leader),
+    outOfNat(voters, candidates, heirs),
   ]
   const steps = choices.find(({ length }) => length > 0)
   return steps === undefined ? null : { steps }
@@ -162,6 +166,17 @@ function exchange(
   if (heir === undefined || !voting.every(isWell)) return []
   const [leaving] = dispensable(voters, candidates, leader)
   return leaving === undefined ? [] : [dismissal(leaving), ...addition([heir.id])]
+}
+
+/** A server that shuts down hands its vote to a host at home. Afterwards its visitors must not depend on that home's line. */
+function outOfNat(
+  voters: readonly NodeId[],
+  candidates: readonly Candidate[],
+  ready: readonly Candidate[],
+): ConfigChangeStep[] {
+  const only = voters.length === 1 ? candidates.find(({ id }) => id === voters[0]) : undefined
+  const heir = ready.find(({ isBehindNat }) => !isBehindNat)
+  return only?.isBehindNat && heir !== undefined ? [dismissal(only), ...addition([heir.id])] : []
 }
 
 function removal(nodes: readonly NodeId[]): ConfigChangeStep[] {

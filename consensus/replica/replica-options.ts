@@ -32,6 +32,8 @@ export interface ReplicaOptions {
   readonly limitsIn?: ((state: StateView) => MemberLimits) | null
   /** The zone of a node, or null while that is unknown. Voters are spread over zones. Default: one zone for all. */
   readonly zoneOf?: (id: string) => string | null
+  /** Whether a node is or may be behind NAT. Such a node does not keep the only vote. Default: none is. */
+  readonly isBehindNat?: (id: string) => boolean
   /** Answer `default` reads under a lease of the leader, see `RaftOptions.leaseReads`. Default false. */
   readonly leaseReads?: boolean
   /** Pause before a full disk is tried again. Default 1,000. */
@@ -52,6 +54,7 @@ export const REPLICA_DEFAULTS = {
   deadLearnerGraceMs: 24 * 60 * 60_000,
   limitsIn: null,
   zoneOf: (): string => '',
+  isBehindNat: (): boolean => false,
   leaseReads: false,
   diskRetryMs: 1000,
 } as const

@@ -254,6 +254,7 @@ t.test('a leader too new to know who votes says nothing of a node that lost its 
       nodeId: 'a',
       aliveMs: 1,
       zoneOf: () => '',
+      isBehindNat: () => false,
       askedEvery: { voterMs: 0, learnerMs: 0 },
     },
     {

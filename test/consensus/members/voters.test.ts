@@ -13,6 +13,7 @@ interface More {
   readonly cordoned?: string
   readonly unsettled?: string
   readonly flaps?: string
+  readonly behindNat?: string
   /** Nodes that are gone are kept. */
   readonly keeps?: boolean
   readonly votersMin?: number
@@ -24,6 +25,7 @@ function setUp(voters: string, learners: string, caughtUp: string, gone: string,
   const candidates = [...voters, ...learners].map((id) => ({
     id,
     zone: '',
+    isBehindNat: more.behindNat?.includes(id),
     caughtUp: caughtUp.includes(id),
     gone: gone.includes(id),
     cordoned: cordoned.includes(id),
@@ -203,4 +205,15 @@ t.test('there are never made to be fewer voters than are asked for', async (t) =
 t.test('the dead learner of a pair stays, because it may have taken over', async (t) => {
   t.equal(next('a', 'b', '', 'b'), '')
   t.equal(next('a', 'bc', '', 'b'), '-b')
+})
+
+t.test('the only vote returns from a host behind NAT to the server', async (t) => {
+  t.equal(next('a', 'b', 'ab', '', 5, { behindNat: 'a' }), '~a +b')
+  for (const more of [{ behindNat: 'b' }, { behindNat: 'ab' }, { cordoned: 'b' }, { unsettled: 'b' }])
+    t.equal(
+      next('a', 'b', 'ab', '', 5, { behindNat: 'a', ...more }),
+      next('a', 'b', 'ab'),
+      JSON.stringify(more),
+    )
+  t.equal(next('a', 'bc', 'abc', '', 5, { behindNat: 'a' }), '+b +c', 'three hosts all vote')
 })
