@@ -65,6 +65,15 @@ t.test(
   },
 )
 
+t.test('a standby that stays up takes over with all writes once it has a quorum again', async (t) => {
+  const model = ready().set('n3', 'off')
+  model.host('n2').isCordoned = true
+  shutDown(model, { n1: 0 })
+  model.host('n2').isCordoned = false
+  t.equal(model.set('n3', 'up').pass(40).running, 'n2:1')
+  t.ok(model.invariants.reached.has('takeover after a shutdown'))
+})
+
 t.test('a standby that boots first waits, because the holder may have run without a quorum', async (t) => {
   const model = ready()
   shutDown(model, ALL)

@@ -21,7 +21,6 @@ const TO_REACH = [
     'rollback with data',
     'unsent writes',
     'switchover at a shutdown',
-    'takeover after a shutdown',
   ],
   ...['converting', 'filling', 'armed', 'manual', 'alone', 'waiting', 'taking-over'].map(
     (state) => `shows ${state}`,
