@@ -122,7 +122,7 @@ async function answering(dataDir: string): Promise<string[]> {
 }
 
 /** Whether something accepts a connection at this address. */
-export async function accepts(address: string): Promise<boolean> {
+async function accepts(address: string): Promise<boolean> {
   return (await knock(address)) === 'accepted'
 }
 

@@ -22,7 +22,7 @@ interface StartGateCollaborators {
   readonly client: Pick<ConsensusClient, 'status'>
   readonly timers: Timers
   readonly log: Logger
-  /** Tells whether the mesh port of the other of two hosts takes connections. Never rejects. */
+  /** Tells whether the other of two hosts answers in any way. Never rejects. */
   readonly isOtherHostOn: () => Promise<boolean>
   /** Starts the runner. */
   readonly onOpen: () => void
@@ -111,7 +111,7 @@ export class StartGate {
       if (!this.#isClosed) return
       if (!isOn) return this.open()
       log.warn(
-        'no project starts, because the other host is on and confirms nothing; it may have revoked this host',
+        'no project starts, because the other host is on and confirms nothing; its agent may be stopped, or have revoked this host',
       )
       // A host that is shut out for a whole wait stops looking, or it would start at the other host's next reboot or upgrade.
       if (!wasOn) this.#openAfter(this.#options.bootWaitMs(), true)

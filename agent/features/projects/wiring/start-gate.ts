@@ -12,9 +12,13 @@ export function setUpStartGate(host: Host<ProjectsOptions>, startRunner: () => v
     startRunner()
   }
   const isOtherHostOn = async (): Promise<boolean> => {
-    const { accepts } = await import('../../../cluster/recovery/recover.ts')
+    // The host that took over may have been replaced since.
+    if (host.membership.members().some(({ id, status }) => status === 'alive' && id !== host.mesh.id))
+      return true
+    const { knock } = await import('../../../cluster/recovery/recover.ts')
     const other = host.peerNames.get(client.status().pair?.other ?? '')
-    return other !== undefined && accepts(other.address)
+    // A host whose agent is stopped refuses the connection, and still runs its containers.
+    return other !== undefined && (await knock(other.address)) !== 'silent'
   }
   const gate = new StartGate(
     {
