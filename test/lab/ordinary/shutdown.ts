@@ -142,8 +142,7 @@ async function shutDownAll(gitea: Gitea, { off, boots }: (typeof UPS_CASES)[numb
         if (isAtOnce && role === 'holder' && role === boots.at(-1))
           await eventually(
             'the standby waits for the holder',
-            async () =>
-              match(await hosts.third.must(`constellation projects ${gitea.name}`), /cannot tell how much/),
+            async () => equal((await gitea.shown())?.state, 'waiting'),
             180_000,
           )
         await hosts[role].boot()
