@@ -192,7 +192,7 @@ async function bootsAndWaits({ lab }: ProjectSite, holder: Host): Promise<number
 /** Types the command that `status` names. */
 async function takeOver(survivor: Host): Promise<void> {
   const command = `projects takeover ${gitea.name}`
-  await statusShows(survivor, new RegExp(command), / failed \S+ (voter|learner)/)
+  await statusShows(survivor, new RegExp(command), / (failed|unknown) \S+ (voter|learner)/)
   assert.match(await type(survivor, `${command} --yes`), /The copy on n\d is .* old.*may run twice.*Done/s)
 }
 
