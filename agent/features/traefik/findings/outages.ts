@@ -20,13 +20,17 @@ const STANDINGS = new Collector(perPart(({ contributions }) => routeStandings(co
 
 /** Lists the services that are meant to have routes, each with what keeps visitors from it. */
 export async function routedServices(
-  { views, membership }: Pick<Host, 'views' | 'membership'>,
+  { node, views, membership, readiness }: Pick<Host, 'node' | 'views' | 'membership' | 'readiness'>,
   found: readonly Finding[],
 ): Promise<readonly RoutedService[]> {
   const document = await views.traefik?.latest()
   const standings = document === undefined ? [] : await inTurns(STANDINGS.from(document.parts))
   if (standings.length === 0) return []
-  const entry = (await views.entryDisruption?.()) ?? null
+  // A Traefik that has restarted together with the agent has no routes until the agent is ready.
+  const withheld: Disruption | null = readiness.synced()
+    ? null
+    : { state: 'unknown', cause: `the agent on ${node} has started, and gives Traefik no routes yet` }
+  const entry = (await views.entryDisruption?.()) ?? withheld
   const alive = new Set(membership.members().flatMap(({ name, status }) => (status === 'alive' ? name : [])))
   const failures = Map.groupBy(
     found.filter(({ code }) => OF_SERVERS.includes(code)),
