@@ -19,6 +19,7 @@ export class ModelSickness {
   readonly #model: StandbyModel
   readonly #sinceMs: number
   #endedAtMs: number | null = null
+  #sendingSinceMs = Infinity
 
   constructor(illness: Illness, model: StandbyModel) {
     this.#illness = illness
@@ -40,10 +41,12 @@ export class ModelSickness {
     if (running === null) this.#endedAtMs ??= nowMs
     const quietMs = this.#endedAtMs === null ? null : nowMs - this.#endedAtMs
     const standby = hosts.find((each) => each.name === project.standby?.node)
-    const hasSent = (standby?.keeper.poolOf(project).ageMs(project) ?? Infinity) < (quietMs ?? 0)
+    const hasSent =
+      (standby?.keeper.poolOf(project).ageMs(project) ?? Infinity) < nowMs - this.#sendingSinceMs
     const processes = this.#illness === 'blind' ? 'unknown' : running === null ? 'none' : 'some'
     const facts = { node: name, sickMs: nowMs - this.#sinceMs, processes, quietMs, hasSent } as const
     const stage = nextStage(project, { ...this.report, ...facts }, cluster)
+    if (stage === 'sending') this.#sendingSinceMs = Math.min(this.#sendingSinceMs, nowMs)
     this.report = { ...this.report, stage, ...(stage === 'released' && { quietMs: quietMs ?? 0 }) }
     this.#model.invariants.reached.add(`sick holder ${stage}`)
     return !this.isHang || (stage === 'stopping' && this.#illness !== 'stuck')
