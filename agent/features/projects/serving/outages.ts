@@ -2,7 +2,7 @@ import { presentGroups } from '../../../../providers/projects/groups/summary.ts'
 import { byProject, labelOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { isRemoved, isVerification, liveVersions } from '../../../../providers/projects/model/record.ts'
-import { isLost } from '../../../../providers/projects/schedule/cluster.ts'
+import { isLost, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { upstreamOf } from '../../../../providers/projects/schedule/dependencies.ts'
 import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import type { CopySummary } from '../../../../providers/projects/schedule/summary.ts'
@@ -79,6 +79,8 @@ function copyDisruption(
 ): Disruption | null {
   const seen = observation?.ofCopy(name, node)
   if (seen === null) return null
+  // The scheduler counts a host as away while its Docker hangs, but the containers may go on serving.
+  if (seen !== undefined && nodeOf(cluster, node)?.isAlive) return seen
   const away = whyDown(cluster, node)
   if (away !== null) return { state: 'down', cause: away }
   if (seen !== undefined) return seen

@@ -57,6 +57,19 @@ t.test('a project runs only while its host and its routes confirm that', async (
   t.match((await says(undefined))[2], /^shop is stopped: .*projects start shop/)
 })
 
+t.test(
+  'a project whose host lives and whose Docker hangs is not called down, since it may serve',
+  async (t) => {
+    const { context, lose } = await shop(t)
+    lose('n1')
+    const lost = context.clusterOf()
+    const cluster = { ...lost, nodes: lost.nodes.map((node) => ({ ...node, isAlive: true })) }
+    const hung: Disruption = { state: 'unknown', cause: 'Docker on n1 does not answer' }
+    const observation = { ofCopy: () => hung, ofRoutes: () => null }
+    t.match(projectOutages({ cluster, mayBeStale: false, observation }), [hung])
+  },
+)
+
 t.test('an armed project without a spare voter, and without a quorum', async (t) => {
   const { says, get, change, record, world, consensus } = await shop(t)
   await change({
