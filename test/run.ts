@@ -13,7 +13,7 @@ import { spawn } from 'node:child_process'
 import { globSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { isLong } from './long.ts'
+import { isLong, isTrial } from './long.ts'
 import { type Report, readReports } from './report.ts'
 import { withSkipsFailed } from './skips.ts'
 
@@ -28,7 +28,7 @@ const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--no-skips] [FILE, FO
 /** Files that start real agents wait most of the time. So many of them run beside files that compute. */
 const REAL_MAX = 2
 /** The limit of a file, unless `--timeout` gives another. A file that starts itself again in a namespace cannot raise it. */
-const TIMEOUT_S = { short: 400, long: 1500 }
+const TIMEOUT_S = { short: 400, long: 1500, trial: 2300 }
 /** A process that its tests' own limits do not end is killed this long after `--timeout`. */
 const HANG_MS = 200_000
 const IS_REAL = /^test\/(real|nemesis|packages)\//
@@ -149,7 +149,8 @@ function grouped(files: readonly string[]): readonly (readonly string[])[] {
 
 /** Runs files one after another in one process and prints a line for each. If the process ends early, a new one runs the rest. */
 async function runTogether(files: readonly string[]): Promise<readonly Report[]> {
-  const timeoutS = Number(values.timeout ?? TIMEOUT_S[files.some(isLong) ? 'long' : 'short'])
+  const kind = files.some(isTrial) ? 'trial' : files.some(isLong) ? 'long' : 'short'
+  const timeoutS = Number(values.timeout ?? TIMEOUT_S[kind])
   const env = {
     TAP: '1',
     TAP_TIMEOUT: String(timeoutS * files.length),

@@ -49,3 +49,17 @@ export function copied(witness: Host, holder: string, state: 'manual' | 'armed')
   }
   return eventually(`the standby of ${holder} has a current copy`, look, EMULATED_MS_MAX)
 }
+
+/** Waits until `witness` shows that the project runs without its lease, and so would outlive the agent. */
+export function disarmed(witness: Host): Promise<void> {
+  const look = async (): Promise<void> => {
+    await sleep(3000)
+    const { copies } = await api<{ copies: { role: string; state: string; isGuarded: boolean }[] }>(
+      witness,
+      'projects/ledger',
+    )
+    if (!copies.some(({ role, state, isGuarded }) => role === 'copy' && state === 'ready' && !isGuarded))
+      throw new Error(JSON.stringify(copies))
+  }
+  return eventually('the project is disarmed', look, EMULATED_MS_MAX)
+}
