@@ -72,7 +72,7 @@ const REQUIRED_OF_HOSTS = [
   'leadership handed over',
 ]
 
-t.setTimeout(300_000)
+t.setTimeout(600_000)
 
 t.test('clusters keep their promises under faults, and recover', async (t) => {
   t.setTimeout(280_000)

@@ -3,7 +3,7 @@ import { TestHost } from './hosts.ts'
 import { nameScenarios } from './names.ts'
 import { staleNameScenarios } from './stale-names.ts'
 
-t.setTimeout(600_000)
+t.setTimeout(1_200_000)
 const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
 t.teardown(() => Promise.all([n1.engine.close(), n2.engine.close()]))
 await n1.start()

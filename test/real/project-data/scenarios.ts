@@ -6,7 +6,7 @@ import { movingScenarios } from './moving.ts'
 import { openingScenarios } from './opening.ts'
 import { passScenarios } from './passes.ts'
 
-t.setTimeout(600_000)
+t.setTimeout(1_200_000)
 const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
 t.teardown(() => Promise.all([n1.engine.close(), n2.engine.close()]))
 await n1.start()

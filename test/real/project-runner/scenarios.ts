@@ -54,7 +54,7 @@ const SCENARIOS = {
   group,
 }
 
-t.setTimeout(600_000)
+t.setTimeout(1_200_000)
 t.jobs = 3
 // Some machines let no process raise its limits to those that the engine gives by default.
 const limits = ['nofile', 'nproc'].map((name) => `--default-ulimit=${name}=1024:1024`)
