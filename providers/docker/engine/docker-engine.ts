@@ -201,9 +201,7 @@ export class DockerEngine implements ContainerEngine {
   #probe(): void {
     if (this.#client === null || this.#isProbing) return
     this.#isProbing = true
-    // Unlike a request for the version, this one makes the engine start no program.
-    void this.#client
-      .listContainers({ limit: 1, abortSignal: AbortSignal.timeout(this.#timeoutMs) })
+    void probeEngine(this.#client, AbortSignal.timeout(this.#timeoutMs))
       .then(
         () => this.#limits.noteAnswer(),
         () => {},
@@ -306,4 +304,9 @@ function isInClosedFolder(path: string): boolean {
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EACCES'
   }
+}
+
+/** Resolves once the engine has answered. Unlike a request for the version, this one makes the engine start no program. */
+export async function probeEngine(client: Docker, abortSignal: AbortSignal): Promise<void> {
+  await client.listContainers({ limit: 1, abortSignal })
 }

@@ -1,6 +1,6 @@
 import { messageOf } from '../../../runtime/errors.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
-import { DockerError } from '../../docker/errors.ts'
+import { isTimeout } from '../../docker/errors.ts'
 import { awaitedItems, isBorrowed } from '../data/account/sharing.ts'
 import type { WriterReplacement } from '../data/runner-data.ts'
 import { NotYet, ProjectError, SHUTTING_DOWN } from '../model/errors.ts'
@@ -248,8 +248,7 @@ export class CopyContext {
       try {
         await this.containers.start(container, this.#lifetime)
       } catch (error) {
-        if (error instanceof DockerError && error.code === 'DKR_TIMEOUT')
-          this.#startTimedOutAtMs = this.with.timers.now()
+        if (isTimeout(error)) this.#startTimedOutAtMs = this.with.timers.now()
         throw error
       } finally {
         this.#isStarting = false

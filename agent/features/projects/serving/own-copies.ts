@@ -1,3 +1,4 @@
+import { probeEngine } from '../../../../providers/docker/engine/docker-engine.ts'
 import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
 import { TICK_MS } from '../../../../providers/networks/channel.ts'
 import type { ClusterNetworks } from '../../../../providers/networks/networks.ts'
@@ -23,12 +24,10 @@ export async function ownDisruptions(
   const signal = AbortSignal.timeout(ENGINE_MS)
   const silent: Disruption = { state: 'unknown', cause: `Docker on ${node} does not answer` }
   // An engine that hangs or shuts down sends no events, so its containers would seem to run.
-  const answers = engine
-    .use(signal, (docker, abortSignal) => docker.listContainers({ limit: 1, abortSignal }))
-    .then(
-      () => source.standing.connected,
-      () => false,
-    )
+  const answers = engine.use(signal, probeEngine).then(
+    () => source.standing.connected,
+    () => false,
+  )
   const byRecord = Map.groupBy(
     source
       .fates()

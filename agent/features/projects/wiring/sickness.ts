@@ -1,3 +1,4 @@
+import { probeEngine } from '../../../../providers/docker/engine/docker-engine.ts'
 import type { DockerSource } from '../../../../providers/docker/source.ts'
 import type { Fence } from '../../../../providers/guard/fence.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
@@ -35,8 +36,7 @@ export function setUpSickness(
   const start = (): SicknessWatch =>
     new SicknessWatch({
       ...{ ...parts, node, timers, log, projects, poolOf },
-      probe: (signal) =>
-        engine.use(signal, (docker, abortSignal) => docker.listContainers({ limit: 1, abortSignal })),
+      probe: (signal) => engine.use(signal, probeEngine),
       work: new EngineWork(),
       containers: () => source.fates().map(({ translation }) => translation.container),
       living: () => livingContainers(CGROUP_ROOT),
