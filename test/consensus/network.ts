@@ -73,7 +73,7 @@ export class TestNetwork {
           await new Promise((resolve) => setImmediate(resolve))
           const request = { kind: 'request', from: id, to, payload } as const
           await this.delays(request)
-          if (this.drops(request)) return never
+          if (this.drops(request) || this.#cut.has(`${id}>${to}`)) return never
           let answer: Uint8Array
           try {
             answer = await target.request(id, payload.slice())
