@@ -14,6 +14,8 @@ export interface Fence {
   standing(name: string): 'may-run' | 'must-stop' | 'unknown'
   /** Why this host may not run it, in words, such as `n2 holds the lease`. */
   note(name: string): string
+  /** No lease can be taken yet because the guard is starting, and nothing but time has stood in its way. */
+  readonly isGuardStarting: boolean
   /** The time between the stop signal and the kill for a container that has lost its lease. */
   readonly graceSeconds: number
   /** The labels by which the guard finds the containers of a name. With `isOptional` they may also run while the name is not claimed. */

@@ -31,6 +31,8 @@ export interface CopyReport {
   readonly progress?: Readonly<Record<string, 'started' | 'ready'>>
   /** While it is `working`: the time limit of its containers in milliseconds, if a HEALTHCHECK has extended that of the project. */
   readonly healthyWithinMs?: number
+  /** While it is `working`: it cannot take its lease yet, because its guard is still starting. */
+  readonly isGuardStarting?: true
   /** In a rollout: all new containers are healthy or have opened their ports, and no running service was interrupted for that. */
   readonly isStartedBeside?: true
   /** With `isStartedBeside`: those containers have all become healthy. */

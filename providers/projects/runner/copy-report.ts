@@ -21,6 +21,7 @@ export function reportOf(
     ...(progress.size > 0 && saved.now.reached !== task && { progress: Object.fromEntries(progress) }),
     ...(awaited.size > 0 && { awaited: [...awaited] }),
     ...(troubled.size > 0 && { troubled: [...troubled] }),
+    ...(context.isGuarded && context.with.fence.isGuardStarting && { isGuardStarting: true as const }),
     ...(extendedLimitMs !== null && { healthyWithinMs: extendedLimitMs }),
   }
   return {

@@ -103,6 +103,12 @@ export class ProjectFence implements Fence {
     return holder ? `${holder} holds the lease` : 'it waits for the lease'
   }
 
+  get isGuardStarting(): boolean {
+    const { guard, source } = this.#with
+    const mayStart = source.standing.connected && (guard.problem === null || guard.isLate)
+    return this.#phase === 'running' && !guard.isAtWork && mayStart
+  }
+
   get graceSeconds(): number {
     const { killMs, validMs } = this.#timing
     return this.#phase === 'over' ? HAND_OVER_GRACE_SECONDS : Math.floor((killMs - validMs) / 1000)
@@ -161,6 +167,7 @@ export class ProjectFence implements Fence {
     const names = [...new Set([...this.#wanted, ...this.#granted, ...this.#leases.held()])]
     const state = JSON.stringify([
       this.#phase,
+      this.isGuardStarting,
       names.map((name) => [name, this.#standing(name), this.note(name)]),
     ])
     if (names.length > 0) this.#lookSoon()

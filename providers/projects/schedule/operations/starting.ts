@@ -1,5 +1,6 @@
 /* The last step of every operation, in which the target starts the project. */
 
+import { STRETCH_MAX } from '../../../../runtime/patience.ts'
 import { operationOf } from '../../model/operation.ts'
 import type { Assignment, Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
@@ -64,7 +65,11 @@ export function whyStartFails({ project, move, cluster }: Operation): string | n
 function whyHolderFails(project: Project, copy: Assignment, cluster: SchedulerView): string | null {
   if (isLost(cluster, copy.node)) return `${copy.node} is away`
   const lacksLease = copy.isGuarded && copy.version !== null && cluster.holderOf(project.name) === null
-  return lacksLease && cluster.lasted(`leaseless ${copy.node}`) >= LEASELESS_MS
-    ? 'it does not take the lease'
-    : null
+  if (!lacksLease) return null
+  // A slow host may need minutes for its guard, so the usual time counts only while no guard is starting.
+  const report = currentReport(project, copy, cluster)
+  const isLate =
+    cluster.lasted(`leaseless ${copy.node}`) >= STRETCH_MAX * LEASELESS_MS ||
+    (report?.isGuardStarting !== true && cluster.lasted(`idle without lease ${copy.node}`) >= LEASELESS_MS)
+  return isLate ? 'it does not take the lease' : null
 }

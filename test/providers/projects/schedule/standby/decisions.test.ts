@@ -89,6 +89,18 @@ t.test('a new holder whose guard does not start keeps the project down for about
   t.equal(dying.set('n1', 'off').pass(80).running, 'n2:1', 'without the old holder it is disarmed')
 })
 
+t.test('a switchover waits for a guard that starts slowly, but not for ever', async (t) => {
+  const [slow, stuck] = [running(), running()]
+  for (const model of [slow, stuck]) {
+    Object.assign(model.host('n2'), { fault: 'guardless', isSlow: true })
+    model.command((project, cluster) => moved(project, { id: 'm', to: 'n2' }, cluster)).pass(120)
+  }
+  slow.host('n2').fault = null
+  t.equal(slow.pass(20).running, 'n2:1')
+  t.equal(slow.record.outcomes.find(({ of }) => of === 'm')?.result, 'done')
+  t.equal(stuck.pass(180).running, 'n1:1')
+})
+
 t.test('a record from a backup follows the host with the newer data', async (t) => {
   const model = running()
   const { record } = model

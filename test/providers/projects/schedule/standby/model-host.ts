@@ -38,6 +38,8 @@ export class StandbyHost {
    * `blocked`: no container starts, and its checks find that. `crashing`: containers write for a moment and fail, and no check finds that.
    */
   fault: 'full' | 'offline' | 'guardless' | 'sick' | 'blocked' | 'crashing' | null = null
+  /** With `guardless`: it reports that its guard is only slow. */
+  isSlow = false
   sickness: ModelSickness | null = null
   /** Tells whether a version fails on some data, after it has written to them. */
   failsOn = (_data: Writes): boolean => false
@@ -117,6 +119,7 @@ export class StandbyHost {
       text: state,
       running: this.running,
       prepared: this.#prepared,
+      ...(this.isSlow && this.fault === 'guardless' && { isGuardStarting: true }),
       ...(this.#fitness && { fitness: this.#fitness }),
       ...(this.sickness && { sickness: this.sickness.report }),
       data: [VOLUME],
