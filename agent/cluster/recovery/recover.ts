@@ -8,15 +8,13 @@
 
 import { randomBytes } from 'node:crypto'
 import { cp, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
-import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
 import { ConsensusError } from '../../../consensus/errors.ts'
 import { syncPath } from '../../../runtime/atomic-file.ts'
-import { parseHostPort } from '../../config/host-port.ts'
 import { readStoredCluster, recoverStoredCluster, type StoredCluster } from '../stored-log.ts'
+import { knock } from './knock.ts'
 import { BACKUP_FOLDER } from './recovery-backup.ts'
 
-const DIAL_MS = 1000
 const ADDRESSES_MAX = 64
 
 /** What `raft recover` found in a data directory. */
@@ -124,25 +122,4 @@ async function answering(dataDir: string): Promise<string[]> {
 /** Whether something accepts a connection at this address. */
 async function accepts(address: string): Promise<boolean> {
   return (await knock(address)) === 'accepted'
-}
-
-/** Tries to connect to an address. A host that is on refuses the connection if nothing listens there. */
-export function knock(address: string): Promise<'accepted' | 'refused' | 'silent'> {
-  return new Promise((resolve) => {
-    try {
-      const { host, port } = parseHostPort(address)
-      const socket = connect({ host, port })
-      const end = (answer: Parameters<typeof resolve>[0]) => {
-        socket.destroy()
-        resolve(answer)
-      }
-      socket.setTimeout(DIAL_MS, () => end('silent'))
-      socket.once('connect', () => end('accepted'))
-      socket.once('error', ({ code }: NodeJS.ErrnoException) =>
-        end(code === 'ECONNREFUSED' ? 'refused' : 'silent'),
-      )
-    } catch {
-      resolve('silent')
-    }
-  })
 }

@@ -5,7 +5,7 @@ import { hostOf, type RosterSources, roster } from '../joining/member/roster.ts'
 import type { ClusterLevel } from '../levels/cluster-level.ts'
 import { LEVEL, releasesOf } from '../levels/table.ts'
 import type { RevokedList } from '../revocation/revoked-list.ts'
-import { knock } from './recover.ts'
+import { whyOtherHostIsOn } from './knock.ts'
 
 const CALL = { timeoutMs: 15_000 }
 
@@ -39,7 +39,7 @@ export async function takeOver(
   { dryRun, force }: TakeoverOrder,
 ): Promise<Takeover> {
   const { pair, client, levels, revoked } = collaborators
-  const { id, name, address, behindNat } = hostOf(collaborators, pair.checkedOther())
+  const { id, name } = hostOf(collaborators, pair.checkedOther())
   const self = client.status().id
   const more = roster(collaborators).filter((host) => host.id !== id && host.id !== self)
   if (more.length > 0)
@@ -51,15 +51,8 @@ export async function takeOver(
     throw refused(
       `${name} is not known to run ${releasesOf(LEVEL.takeovers)}, so it would not learn of a takeover: see "constellation raft recover --help"`,
     )
-  // A host whose agent hangs or is stopped answers no question, but still runs its containers.
-  const answer = force || behindNat ? 'silent' : await knock(address)
-  const orForce = `If ${name} is off and another device answers in its place, repeat this with --force`
-  if (answer === 'accepted')
-    throw refused(`${name} answers at ${address}, and a takeover is only for a host that is off. ${orForce}`)
-  if (answer === 'refused')
-    throw refused(
-      `${name} is on, but its agent does not answer at ${address}: start the agent, or switch ${name} off. ${orForce}`,
-    )
+  const whyOn = force ? null : await whyOtherHostIsOn(collaborators, id)
+  if (whyOn !== null) throw refused(whyOn)
   const needed = await pair.takeOver(dryRun).catch((error: unknown) => {
     throw isConsensusError(error, 'CST_REFUSED') ? refused(error.message.replaceAll(id, name)) : error
   })

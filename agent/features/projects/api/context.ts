@@ -47,6 +47,8 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   ownCopyOf(name: string): Pick<Copy, 'waiveLease' | 'isLeaseWaived'> | undefined
   /** Lets this host start its projects without word from the other of two hosts. Returns false if it was not waiting. */
   endBootWait(): boolean
+  /** Dials the other of two hosts, and returns why it does not count as off; null if it does. */
+  whyOtherHostIsOn(): Promise<string | null>
   /** The names of the nodes that run projects, or did so when they last ran. */
   projectHosts(): readonly string[]
   /** Where labels may send Traefik; undefined if this node serves no routes. */

@@ -46,6 +46,7 @@ export function setUpApi(
     sources: sourcesOver(host.views),
     surveyNetworks: async (signal) => (await import('../networks/survey.ts')).surveyNetworks(host, signal),
     surveyDomains: async (...args) => (await import('../domains/survey.ts')).surveyDomains(host, ...args),
+    whyOtherHostIsOn: async () => (await import('../../../cluster/recovery/knock.ts')).whyOtherHostIsOn(host),
     node: host.node,
     projectHosts: () => host.projectHosts(),
     targetRules: () => host.views.traefik?.targetRules(),

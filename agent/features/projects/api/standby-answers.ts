@@ -103,6 +103,7 @@ const TakeoverPlan = Type.Object(
     own: text('This host'),
     other: Type.String(),
     needsQuorum: flag('POST /api/v1/raft/takeover must come first'),
+    objection: Type.Optional(text('With a quorum: why the other host does not count as off')),
     groups: Type.Array(GroupRescue),
     others: Type.Array(GroupRescue, { description: 'Other projects that only the other host runs' }),
   },

@@ -48,11 +48,17 @@ export async function takeoverPlan(
   // A host that leads without word from the other may have missed a takeover of the cluster, which would later undo this one.
   const isUnconfirmed = context.client.status().pair?.standing === 'unconfirmed'
   const needsQuorum = !hasQuorum || (isUnconfirmed && groups.some((each) => isOnlyOn(each, other)))
+  const [rescues, objection] = await Promise.all([
+    Promise.all(groups.map(checked)),
+    // The takeover of the cluster dials the other host itself.
+    needsQuorum ? null : context.whyOtherHostIsOn(),
+  ])
   return {
     own,
     other,
     needsQuorum,
-    groups: await Promise.all(groups.map(checked)),
+    ...(objection !== null && { objection }),
+    groups: rescues,
     others: others.map(outline),
   }
 }

@@ -40,8 +40,7 @@ export async function takeOverInPair(
   const { own, other, needsQuorum, groups } = first
   const tell = (line: string): void => (options.json === true ? io.note(line) : io.print(line))
   if (needsQuorum) await takeOverCluster(api, { ...options, dryRun: true })
-  else if (groups.some(needsCommand) && options.force !== true) await requireSilence(api)
-  requirePossible(first)
+  requirePossible(first, options)
   if (needsQuorum || groups.some(needsCommand))
     await warnAndConfirm(io, address, options, [
       ...riskLines(first, await call<ProjectDetail>(api, pathOf(name))),
@@ -54,7 +53,7 @@ export async function takeOverInPair(
   }
   if (groups.some(({ isReady }) => !isReady)) tell(`waiting until ${other} counts as lost`)
   const plan = await readyPlan(() => planOf(api, name, only), other)
-  requirePossible(plan)
+  requirePossible(plan, options)
   const moves: string[] = []
   for (const group of plan.groups) moves.push(...(await begin(api, group, own)))
   const project = await call<ProjectDetail>(api, pathOf(name))
@@ -86,24 +85,16 @@ export async function planOf(
   return { ...plan, groups: named, others: [...rest, ...plan.others] }
 }
 
-/** Has the agent probe the other host. A host with the quorum needs no takeover of the cluster, so the caller need not have that right. */
-async function requireSilence(api: ApiClient): Promise<void> {
-  try {
-    await takeOverCluster(api, { dryRun: true })
-  } catch (error) {
-    if (!(error instanceof CliError)) throw error
-    if (error.code !== 'CLI_DENIED')
-      throw new CliError('CLI_FAILED', error.message, {
-        remedy: 'if the other host runs no containers, add --force',
-      })
-  }
-}
-
 function needsCommand({ step }: GroupRescue): boolean {
   return step === 'takeover' || step === 'move'
 }
 
-function requirePossible({ own, needsQuorum, groups }: TakeoverPlan): void {
+function requirePossible(
+  { own, needsQuorum, objection, groups }: TakeoverPlan,
+  { force }: TakeoverOptions,
+): void {
+  if (objection !== undefined && force !== true && groups.some(needsCommand))
+    throw new CliError('CLI_FAILED', objection)
   const stuck = groups.find(({ step }) => step === 'impossible')
   if (stuck === undefined) return
   const possible = groups.find(needsCommand)

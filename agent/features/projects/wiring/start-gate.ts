@@ -15,10 +15,8 @@ export function setUpStartGate(host: Host<ProjectsOptions>, startRunner: () => v
     // The host that took over may have been replaced since.
     if (host.membership.members().some(({ id, status }) => status === 'alive' && id !== host.mesh.id))
       return true
-    const { knock } = await import('../../../cluster/recovery/recover.ts')
-    const other = host.peerNames.get(client.status().pair?.other ?? '')
-    // A host whose agent is stopped refuses the connection, and still runs its containers.
-    return other !== undefined && (await knock(other.address)) !== 'silent'
+    const { whyOtherHostIsOn } = await import('../../../cluster/recovery/knock.ts')
+    return (await whyOtherHostIsOn(host)) !== null
   }
   const gate = new StartGate(
     {

@@ -67,6 +67,7 @@ export function projectsOver(client: ConsensusClient) {
     levels: [] as number[],
     survivesVoterLoss: true,
     neededVoters: [] as string[],
+    whyOtherHostIsOn: null as string | null,
     pair: undefined as HostPair | undefined,
     dataBytes: 0,
     /** What hosts have of projects, and which hosts do not tell. */
@@ -205,6 +206,7 @@ export function projectsOver(client: ConsensusClient) {
     imageCheck: () => world.imageCheck,
     observe: async () => world.observation,
     ownCopyOf: () => world.ownCopy,
+    whyOtherHostIsOn: async () => world.whyOtherHostIsOn,
     endBootWait() {
       const wasWaiting = world.pair?.isWaiting === true
       world.pair &&= { ...world.pair, isWaiting: false }

@@ -114,12 +114,16 @@ t.test('a holder without the vote starts at once on a command, and can regain th
   t.same([raft.takeovers, record().move], [1, null])
 })
 
-t.test('a host with the vote also refuses while the other host is on', async (t) => {
-  const { protect, cli, lose, raft, record } = await pair(t)
-  await protect()
-  lose('n1')
-  raft.refusal = 'n1 is on'
-  t.match([await cli(`${TAKEOVER} --yes -d`), record().move], [{ code: 1, err: /n1 is on/ }, null])
-  t.match([await cli(`${TAKEOVER} --yes -d --force`), record().move?.to], [{ code: 0 }, 'n2'])
-  t.equal(raft.takeovers, 0)
-})
+t.test(
+  'a host with the vote refuses while the other host is on, without the route that needs `operator:write`',
+  async (t) => {
+    const { protect, cli, lose, raft, record, world } = await pair(t)
+    await protect()
+    lose('n1')
+    raft.refusal = 'the route was called'
+    world.whyOtherHostIsOn = 'n1 is on'
+    t.match([await cli(`${TAKEOVER} --yes -d`), record().move], [{ code: 1, err: /n1 is on/ }, null])
+    t.match([await cli(`${TAKEOVER} --yes -d --force`), record().move?.to], [{ code: 0 }, 'n2'])
+    t.equal(raft.takeovers, 0)
+  },
+)
