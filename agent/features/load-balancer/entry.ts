@@ -71,10 +71,15 @@ async function ofAnyTraefik(
   ask: FreshReports,
 ): Promise<Disruption | null> {
   if (host.views.traefik?.own.routes()?.state === 'current') return null
-  const members = host.membership.members().filter(({ status }) => status !== 'left')
+  const members = host.membership
+    .members()
+    .filter(({ status, meta }) => status !== 'left' || meta.proxy !== undefined)
   const reports = await ask(members.map(({ name }) => name))
   const ways = [...reports].flatMap(([name, report]) =>
     report?.hasTraefik === true ? [readDisruption(report.disruption, name)] : [],
   )
-  return ways.includes(null) || reports.size < members.length ? null : disruptionOfAll(ways)
+  if (ways.includes(null) || reports.size < members.length) return null
+  const silent = members.find(({ name, meta }) => meta.proxy !== undefined && reports.get(name) === null)
+  if (ways.length > 0 || silent === undefined) return disruptionOfAll(ways)
+  return { state: 'unknown', cause: `${silent.name} does not answer, and no host that answers has a Traefik` }
 }

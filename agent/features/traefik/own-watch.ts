@@ -42,6 +42,8 @@ export function watchOwnTraefik(host: Host, own: OwnTraefik, pollers: Pollers): 
         if (await pollsElsewhere()) own.expect(false)
       }
       own.look()
+      // Once this host is off, the others know from this that a Traefik is missing.
+      host.meta.set({ proxy: own.routes() === null ? null : '1' }, true)
       const containers = own.routes() === null ? (views.docker?.().containers ?? []) : []
       if (containers.some(({ state, traefik }) => state === 'running' && traefik?.pollsOwnHost))
         own.expect(true)

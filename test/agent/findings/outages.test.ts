@@ -20,7 +20,14 @@ function hostsWith(answers: Readonly<Record<string, unknown>>) {
     timers,
     views: {},
     clock: { after: (_ms, act) => timers.push(act) },
-    membership: { members: () => Object.keys(answers).map((name) => ({ name, status: 'alive' })) },
+    membership: {
+      members: () =>
+        Object.keys(answers).map((name) => ({
+          name,
+          status: 'alive',
+          meta: name === 'n1' ? { proxy: '1' } : {},
+        })),
+    },
     reports: { askAll: (nodes) => askEach(nodes, 128, ask) },
   }
 }
@@ -53,6 +60,9 @@ t.test('what keeps visitors from all routes', async (t) => {
   t.match(await entry({ n1: routeless, n2: report() }), /^unknown: Traefik on n1/)
   t.equal(await entry({ n1: routeless, n2: report() }, []), null, 'without an address any Traefik will do')
   t.match(await entry({ n1: routeless, n2: report({}, null) }, []), /^unknown: Traefik on n1/)
+  const [silent, without] = [new Error('timeout'), report({}, null)]
+  t.match(await entry({ n1: silent, n2: without }, []), /^unknown: n1 does not answer, and no host/)
+  t.equal(await entry({ n2: without, n3: silent }, []), null, 'the silent host had no Traefik')
 })
 
 t.test('callers share a question, and the answers of many hosts are kept for a time', async (t) => {

@@ -43,10 +43,9 @@ export async function ownDisruptions(
     if (!(await answers)) return silent
     const copy = runner.copyOf(record)
     if (copy === undefined) return { state: 'unknown', cause: `${node} has not looked at its containers yet` }
-    const why =
-      (await copy.whyNotServing(byRecord.get(record) ?? [], signal)) ??
-      whyCutOff(runner.clusterNetworks, record)
-    return why === null ? null : { state: 'down', cause: `${node}: ${why}` }
+    const why = await copy.whyNotServing(byRecord.get(record) ?? [], signal)
+    if (why !== null) return { state: 'down', cause: `${node}: ${why}` }
+    return networkDisruption(runner.clusterNetworks, record, node)
   }
   const entries = records.map(async (record) => [
     record,
@@ -60,20 +59,23 @@ export async function ownDisruptions(
   return Object.fromEntries(await Promise.all(entries))
 }
 
-function whyCutOff(networks: ClusterNetworks | null, record: string): string | null {
+function networkDisruption(networks: ClusterNetworks | null, record: string, own: string): Disruption | null {
   if (networks === null) return null
   const { held, uses, allocations } = networks.state.now
   for (const network of held) {
     const { name } = network
     if (!uses.some((each) => each.record === record && each.network === name)) continue
-    if (!networks.links.isUp(network)) return `the link of the network "${name}" is down`
+    if (!networks.links.isUp(network))
+      return { state: 'down', cause: `${own}: the link of the network "${name}" is down` }
     const unreached = allocations
       .find((each) => each.name === name)
       ?.hosts.find(
         ({ node, hasLeft }) =>
           !hasLeft && (networks.exchange.peers.get(node)?.missedTicks ?? 0) * TICK_MS > SILENT_MS,
       )
-    if (unreached !== undefined) return `the network "${name}" does not reach ${unreached.node}`
+    // The copy may need nothing that runs on that host.
+    if (unreached !== undefined)
+      return { state: 'unknown', cause: `${own}: the network "${name}" does not reach ${unreached.node}` }
   }
   return null
 }

@@ -96,7 +96,14 @@ const container = (id: string, more = {}) => ({
 /** Returns what n1 answers about a copy with a working `db`, a finished job, and these containers of `web`. */
 async function answer(
   webs: readonly object[],
-  { listed = webs, engine = async () => {}, isLinked = true, aside = '', clock = systemClock } = {},
+  {
+    listed = webs,
+    engine = async () => {},
+    isLinked = true,
+    missedTicks = 0,
+    aside = '',
+    clock = systemClock,
+  } = {},
 ) {
   const others = [container('db'), container('job', { state: 'exited' })]
   const services = ['web', 'db', 'job'].map((name) => ({ name, isJob: name === 'job' }))
@@ -115,12 +122,20 @@ async function answer(
     source: { fates, standing: { connected: true } },
     shares: { of: (id) => (id === aside ? 'none' : undefined) },
   }
-  const now = { held: [{ name: 'back' }], uses: [{ record: 'shop', network: 'back' }], allocations: [] }
+  const now = {
+    held: [{ name: 'back' }],
+    uses: [{ record: 'shop', network: 'back' }],
+    allocations: [{ name: 'back', hosts: [{ node: 'n3' }] }],
+  }
   const runner = {
     copyOf: () => ({
       whyNotServing: (known, signal) => whyNotServing(context, { known, isReady: true }, signal),
     }),
-    clusterNetworks: { state: { now }, links: { isUp: () => isLinked } },
+    clusterNetworks: {
+      state: { now },
+      links: { isUp: () => isLinked },
+      exchange: { peers: new Map([['n3', { missedTicks }]]) },
+    },
   }
   const { shop } = await ownDisruptions({ node: 'n1', views: { containers }, clock }, runner, ['shop'])
   return shop && `${shop.state}: ${shop.cause}`
@@ -143,6 +158,7 @@ t.test('a host tells at once what keeps its copy from serving', async (t) => {
   t.equal(await answer([...well, container('web2', starting)]), null, 'a start beside the old container')
   t.equal(await answer([container('web', starting)], { listed: well }), null, 'an event that is not read yet')
   t.equal(await answer(well, { isLinked: false }), 'down: n1: the link of the network "back" is down')
+  t.equal(await answer(well, { missedTicks: 100 }), 'unknown: n1: the network "back" does not reach n3')
   const silent = 'unknown: Docker on n1 does not answer'
   t.equal(await answer(well, { engine: () => Promise.reject(new Error('refused')) }), silent)
   const clock = { after: (_ms, act) => systemClock.after(0, act) }
