@@ -73,6 +73,12 @@ export function isOnlyOn(record: Project, host: string): boolean {
   return hosts.length === 1 && hosts[0] === host
 }
 
+/** Tells whether at most one copy of a record may run, and no local data tie that copy to its host. */
+export function isSingleWithoutData(record: Project): boolean {
+  const { isSingle, hasLocalData } = modeOf(record)
+  return isSingle && !hasLocalData
+}
+
 function mode(kind: ModeKind, details: Omit<ProjectMode, 'kind' | keyof ModeTraits>): ProjectMode {
   return { kind, ...TRAITS[kind], ...details }
 }

@@ -3,7 +3,7 @@ import type { ConsensusClient } from '../../../consensus/client.ts'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
 import type { Timer, Timers } from '../../../runtime/clock.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
-import { modeOf } from '../model/mode.ts'
+import { isSingleWithoutData } from '../model/mode.ts'
 import type { Project } from '../model/project.ts'
 
 /** How long a starting agent waits for a leader before it goes by the records on its disk, which may be out of date. */
@@ -53,7 +53,8 @@ export class StartGate {
 
   /** Whether the runner is waiting for the other of two hosts. */
   get isWaiting(): boolean {
-    return this.#isClosed && this.isFirstStart && this.#with.client.status().pair !== undefined
+    const mayBeOutdated = this.isFirstStart || this.#isOutdated
+    return this.#isClosed && mayBeOutdated && this.#with.client.status().pair !== undefined
   }
 
   /** Whether the other host has taken over the cluster, and the runner has not received the records of that host yet. */
@@ -84,7 +85,7 @@ export class StartGate {
   /** Call it once the runner has records that a leader has confirmed. Never rejects. */
   confirmed(records: readonly Project[]): Promise<void> {
     this.#isOutdated = this.#isReturning
-    return this.open(records.some((each) => each.standby !== undefined || modeOf(each).isGuarded))
+    return this.open(records.some((each) => each.standby !== undefined || isSingleWithoutData(each)))
   }
 
   /** Starts the runner unless it runs, and resolves when a restart of the agent in this boot would not wait again. Never rejects. */

@@ -91,6 +91,9 @@ const GroupRescue = Type.Object({
   step: Type.Enum(['none', 'placing', 'takeover', 'move', 'under-way', 'impossible'], {
     description: 'What brings it to this host. The scheduler does the placing by itself',
   }),
+  empty: Type.Optional(
+    flag('The move needs `empty`, because the project runs only once. It has no local data'),
+  ),
   isReady: flag('The scheduler no longer waits for the other host'),
   moveId: Type.Optional(text('The id of its move in progress')),
   ageMs: Type.Optional(Type.Number({ description: "The age of this host's copy" })),

@@ -121,9 +121,9 @@ async function readyPlan(ask: () => Promise<TakeoverPlan | null>, other: string)
 
 /** Gives the command that a group needs, and returns the id of the move to watch, if there is one. */
 async function begin(api: ApiClient, group: GroupRescue, to: string): Promise<readonly string[]> {
-  const { name, step, moveId } = group
+  const { name, step, moveId, empty } = group
   if (!needsCommand(group)) return step === 'under-way' && moveId !== undefined ? [moveId] : []
-  const json = step === 'move' ? { to } : {}
+  const json = step === 'move' ? { to, empty } : {}
   const { move } = await call<ProjectDetail>(api, pathOf(name, step), { method: 'POST', json })
   return move === null ? [] : [move.id]
 }

@@ -1,7 +1,7 @@
 /* What `projects takeover` does for a record in a cluster of two hosts, on the host that is left. */
 
 import { ProjectError } from '../../model/errors.ts'
-import { isOnlyOn, modeOf } from '../../model/mode.ts'
+import { isOnlyOn, isSingleWithoutData, modeOf } from '../../model/mode.ts'
 import { operationOf } from '../../model/operation.ts'
 import { isPooled } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
@@ -15,7 +15,8 @@ import { takenOver } from './commands.ts'
  * `move`: that command brings the record here. `under-way`: such a command has been given.
  */
 export type Rescue =
-  | { readonly step: 'none' | 'placing' | 'takeover' | 'move' | 'under-way' }
+  | { readonly step: 'none' | 'placing' | 'takeover' | 'under-way' }
+  | { readonly step: 'move'; readonly empty?: true }
   | { readonly step: 'impossible'; readonly reason: string }
 
 /** Tries the commands on the cluster as it will be once the other host counts as lost. It needs no leader, and changes nothing. */
@@ -32,9 +33,14 @@ export function rescueOf(record: Project, { own, other }: HostPair, cluster: Clu
   const idle: Project = { ...record, move: null }
   const alone = { ...cluster, nodes, isSettled: true }
   try {
-    if (isPooled(record)) takenOver(idle, 'trial', alone)
-    else moved(idle, { id: 'trial', to: own }, alone)
-    return { step: isPooled(record) ? 'takeover' : 'move' }
+    if (isPooled(record)) {
+      takenOver(idle, 'trial', alone)
+      return { step: 'takeover' }
+    }
+    // Without local data, `--empty` only vouches that the lost host does not run the single copy, as the user of a takeover does.
+    const empty = isSingleWithoutData(record)
+    moved(idle, { id: 'trial', to: own, data: empty ? 'empty' : undefined }, alone)
+    return { step: 'move', ...(empty && { empty }) }
   } catch (error) {
     if (error instanceof ProjectError) return { step: 'impossible', reason: error.message }
     throw error

@@ -84,6 +84,16 @@ t.test('a host does not wait if nothing could be taken over', async (t) => {
   t.ok(await (await hostWith(t, []))('second').runsAfter(5))
 })
 
+t.test(
+  'a host that has heard of a takeover waits for the new records, whatever its projects are',
+  async (t) => {
+    const { gate, world, runsAfter } = (await hostWith(t, []))('second')
+    world.pair = { standing: 'returning' }
+    gate.statusChanged()
+    t.notOk(await runsAfter(60))
+  },
+)
+
 t.test('the records are outdated from the news of a takeover until the runner has new ones', async (t) => {
   const { gate, world } = (await hostWith(t))('first')
   const seen = ['current', 'returning', 'current'].map((standing) => {

@@ -102,6 +102,18 @@ t.test('all groups of a split project come along', async (t) => {
   )
 })
 
+t.test('a project that runs only once leaves the host that `--on` names', async (t) => {
+  const { run, cli, loseVoter, record, change } = await pair(t)
+  await run(requestOf(WEB, { placement: { ...on('n1'), isOnce: true } }))
+  await change({ assignments: record().assignments.map((each) => ({ ...each, mayRunUnguarded: true })) })
+  loseVoter()
+  t.match(await cli(`${TAKEOVER} --yes -d`), { code: 0, err: /may run twice/ })
+  t.same(
+    record().assignments.map(({ node }) => node),
+    ['n2'],
+  )
+})
+
 t.test('a holder without the vote starts at once on a command, and can regain the quorum', async (t) => {
   const { protect, cli, loseVoter, raft, record, world } = await pair(t)
   await protect()
