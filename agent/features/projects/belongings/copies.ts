@@ -4,11 +4,12 @@ import { addressOf, projectOf } from '../../../../providers/projects/model/group
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { copiesOf, withHostReplaced } from '../../../../providers/projects/model/record.ts'
-import { serves } from '../../../../providers/projects/schedule/cluster.ts'
+import { isLost, serves } from '../../../../providers/projects/schedule/cluster.ts'
 import { ranked, whyNot } from '../../../../providers/projects/schedule/eligibility.ts'
 import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { ADD_HOST_STEP, type Belonging } from '../../../contract/belongings.ts'
+import { lastBackupsOf } from '../forecast/facts.ts'
 import type { Replacement } from './steps.ts'
 
 /** Lists the data of a record on the host, or else a copy that no other host stands in for. */
@@ -17,7 +18,7 @@ export function copyBelongings(record: Project, replacement: Replacement): reado
     leaving: { name, isAlive },
     cluster,
   } = replacement
-  const { hasLocalData, pinnedHosts } = modeOf(record)
+  const { hasLocalData, isSingle, pinnedHosts } = modeOf(record)
   const { move } = record
   const hosts = pinnedHosts ?? copiesOf(record).map(({ node }) => node)
   const needed = (...steps: readonly string[]): Belonging[] => [
@@ -45,14 +46,20 @@ export function copyBelongings(record: Project, replacement: Replacement): reado
   const to = targetOf(record, hosts, replacement)
   if (to === undefined) return needed(ADD_HOST_STEP)
   const command = `sudo constellation projects move ${addressOf(record)} ${to}${hosts.length > 1 ? ` --from ${name}` : ''}`
-  if (isAlive || !hasLocalData) return needed(`move it: \`${command}\``)
-  return targetHostsOf(record, replacement).some((node) => node !== name)
-    ? needed(
-        `make sure that ${name} is off, and restore the newest backup: \`sudo constellation projects restore ${addressOf(record)} --on ${to}\``,
-      )
-    : needed(
-        `no standby and no backup remains, so bring ${name} back, or put your own copy of the data on ${to} and then run \`${command} --existing\``,
-      )
+  const mayStillRun =
+    isSingle && record.assignments.some((each) => each.node === name && each.mayRunUnguarded)
+  if (isAlive || !(hasLocalData || mayStillRun)) return needed(`move it: \`${command}\``)
+  if (!hasLocalData) return needed(`make sure that ${name} is off, and move it: \`${command} --empty\``)
+  const restore = `make sure that ${name} is off, and restore the newest backup: \`sudo constellation projects restore ${addressOf(record)} --on ${to}\``
+  const remains = (node: string | null): boolean => node === null || (node !== name && !isLost(cluster, node))
+  if (lastBackupsOf(replacement.store, cluster, record, name).some(({ node }) => remains(node)))
+    return needed(restore)
+  return needed(
+    `no standby and no backup remains, so bring ${name} back, or put your own copy of the data on ${to} and then run \`${command} --existing\``,
+    ...(targetHostsOf(record, replacement).some(remains)
+      ? [`if a target has backups all the same, on a mounted share or from an earlier cluster, ${restore}`]
+      : []),
+  )
 }
 
 /** Lists the snapshots with unsent writes that the host has reported. */

@@ -31,25 +31,33 @@ export async function forecastFactsOf(
   return {
     standbyAgeMs: ({ name }) => ages.get(name) ?? null,
     holdersOfSource: (source) => holders?.get(source) ?? null,
-    backupsOf({ name, partOf }, home) {
-      const policy = store.backups.values.get(partOf ?? name)
-      if (policy === undefined) return []
-      const records = backupRecordsOf(store, policy, cluster)
-      return records.tasks
-        .filter((task) => standingOf(task, records, cluster)?.state !== 'unreadable')
-        .filter(
-          ({ kind, copy, group = policy.name }) =>
-            kind === 'backup' && group === name && ['', home].includes(copy),
-        )
-        .flatMap(({ key, target: { address } }) => {
-          const { lastOk } = taskStateOf(records.queue, key)
-          if (lastOk === null) return []
-          // A path without a host may be mounted from elsewhere, but nothing shows that, so it counts as a disk of the host that wrote to it.
-          return {
-            atMs: lastOk.startedMs,
-            node: address.startsWith('/') ? lastOk.node : parseTarget(address).node,
-          }
-        })
-    },
+    backupsOf: (record, home) => lastBackupsOf(store, cluster, record, home),
   }
+}
+
+/** Returns the last backup in each target of the data that a record has on `home`, unless it is known to be unreadable. */
+export function lastBackupsOf(
+  store: Pick<ProjectsContext['store'], 'backups' | 'queues'>,
+  cluster: Cluster,
+  { name, partOf }: Project,
+  home: string,
+): ReturnType<ForecastFacts['backupsOf']> {
+  const policy = store.backups.values.get(partOf ?? name)
+  if (policy === undefined) return []
+  const records = backupRecordsOf(store, policy, cluster)
+  return records.tasks
+    .filter((task) => standingOf(task, records, cluster)?.state !== 'unreadable')
+    .filter(
+      ({ kind, copy, group = policy.name }) =>
+        kind === 'backup' && group === name && ['', home].includes(copy),
+    )
+    .flatMap(({ key, target: { address } }) => {
+      const { lastOk } = taskStateOf(records.queue, key)
+      if (lastOk === null) return []
+      // A path without a host may be mounted from elsewhere, but nothing shows that, so it counts as a disk of the host that wrote to it.
+      return {
+        atMs: lastOk.startedMs,
+        node: address.startsWith('/') ? lastOk.node : parseTarget(address).node,
+      }
+    })
 }

@@ -47,6 +47,17 @@ t.test('the data of a dead host come from the standby, and never begin empty', a
   t.match(await plain.recorded('n1'), [{ steps: [/no standby and no backup remains, so bring n1 back/] }])
 })
 
+t.test('the printed move takes a pinned project that runs once off a dead host', async (t) => {
+  const { run, recorded, follow, lose, record, change } = await setUp(t)
+  await run(requestOf(withKey('services: { web: { image: web } }', 'on: n1, once: true')))
+  await change({ assignments: record().assignments.map((each) => ({ ...each, mayRunUnguarded: true })) })
+  t.match(await recorded('n1'), [{ steps: [/move shop n2`/] }])
+  lose('n1')
+  const [step] = (await recorded('n1'))[0].steps
+  t.match(step, /make sure that n1 is off/)
+  t.match(await follow(step), { code: 0 })
+})
+
 t.test('a standby is needed until its unsent writes are deleted and its successor has a copy', async (t) => {
   const { protect, recorded, reportPool, deploy } = await setUp(t)
   await protect()

@@ -2,6 +2,7 @@ import t from 'tap'
 import { backupsHeldBy } from '../../../../agent/features/projects/backups/held.ts'
 import { backupRecordsOf } from '../../../../agent/features/projects/backups/records.ts'
 import { backupBelongings } from '../../../../agent/features/projects/belongings/backups.ts'
+import { copyBelongings } from '../../../../agent/features/projects/belongings/copies.ts'
 import {
   policyFindings,
   verificationHints,
@@ -226,6 +227,32 @@ t.test('a host that is replaced gives up its target only after another one has a
     /--to TARGET$/,
     'the holder would be refused',
   )
+})
+
+t.test('a path target is needed until another host has written to it', async (t) => {
+  const { store, cluster, backUp } = setUp({ address: '/mnt/b' })
+  const list = () => backupBelongings({ store, cluster: cluster(), leaving: { name: 'n1' } })
+  t.same(list(), [])
+  backUp()
+  t.match(list(), [{ state: 'needed', steps: [/mount or create .* --to \/mnt\/b`/] }])
+  taskStateOf(store.queues.values.get('backup/shop'), 'backup/t/').lastOk.node = 'n2'
+  t.same(list(), [])
+})
+
+t.test('the data of a dead host are restored only from a backup that remains', async (t) => {
+  const steps = (address: string, hasBackup: boolean) => {
+    const { model, store, cluster, backUp } = setUp({ address })
+    if (hasBackup) backUp()
+    model.set('n1', 'off').pass(30)
+    return copyBelongings(model.record, {
+      store,
+      cluster: cluster(),
+      leaving: { name: 'n1', isAlive: false },
+    })[0].steps
+  }
+  t.match(steps('n3', true), [/restore the newest backup/])
+  for (const each of [steps('n3', false), steps('/mnt/b', true)])
+    t.match(each, [/no backup remains.*--existing`/, /^if a target .*projects restore/])
 })
 
 t.test('the fingerprint changes with the mounts, the dumps and the images of databases', async (t) => {
