@@ -15,6 +15,7 @@ import { zonesOf } from './zones.ts'
 
 /** DNS can follow only when the leases have moved, so a node that writes it has shorter ones than the usual 3 s. */
 const LEASE_TTL_MS = 2000
+const ZONES_REPORT = 'writable-zones'
 
 /** Keeps the zones while this node holds `dns_writer`. A node without zones passes requests on to the holder. */
 export function setUp(host: Host<PublicDnsConfig | null>): void {
@@ -69,11 +70,16 @@ export function setUp(host: Host<PublicDnsConfig | null>): void {
     const { dnsFactsOf, publicDnsForecast } = await import('./forecast.ts')
     return publicDnsForecast(await dnsFactsOf(host, zones.options(), signal))
   })
+  host.reports.offer(ZONES_REPORT, () => zones.writable())
   host.belongings.push({
     kind: 'credential',
-    async list(leaving) {
+    async list(leaving, signal) {
       const files = [inForce?.cloudflare?.tokenFile ?? [], inForce?.rfc2136?.keyFile ?? []].flat()
-      return (await import('./belongings.ts')).dnsBelongings(leaving, files)
+      const { askWritable, dnsBelongings } = await import('./belongings.ts')
+      return dnsBelongings(leaving, files, {
+        configured: zones.options().map(({ name }) => name),
+        writable: await askWritable(host, ZONES_REPORT, signal),
+      })
     },
   })
   host.run('public DNS', zones)

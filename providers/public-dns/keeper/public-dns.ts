@@ -55,6 +55,11 @@ export class PublicDns {
     return this.#zones.map((zone) => zone.options)
   }
 
+  /** The names of the zones that this node could write. */
+  writable(): readonly string[] {
+    return this.#zones.filter(({ isAble }) => isAble).map(({ options }) => options.name)
+  }
+
   /** The state of each zone. Only that of the writer counts. */
   statuses(): readonly Answers['status'][] {
     return this.#zones.map((zone) => zone.status())
@@ -114,7 +119,7 @@ export class PublicDns {
 
   #tick(): void {
     for (const zone of this.#zones) void zone.tick(this.#stopped.signal)
-    const able = this.#zones.filter(({ isAble }) => isAble).length
+    const able = this.writable().length
     if (able !== this.#able) this.#with.onAbility(able)
     this.#able = able
   }
