@@ -41,16 +41,12 @@ export function setUpApi(
   }
   host.belongings.push({
     kind: 'files',
-    async list({ name: node }, signal) {
-      const pushed = (await host.views.holdersOfPushed?.([...records.sources.values.keys()], signal)) ?? []
-      return [...pushed]
-        .filter(([, holders]) => holders.join() === node)
-        .map(([name]) => ({
-          kind: 'files',
-          state: 'needed',
-          text: `the pushed files of the source "${name}"`,
-          steps: [`see why no other host has a copy: \`sudo constellation files ${name}\``],
-        }))
+    async list(leaving, signal) {
+      const names = [...records.sources.values].flatMap(([name, { revisions }]) =>
+        revisions.length > 0 ? name : [],
+      )
+      const holders = await host.views.holdersOfPushed?.(names, signal)
+      return (await import('./belongings.ts')).pushedBelongings(leaving, holders ?? new Map())
     },
   })
   setUpFindings(host, records, own, askHosts)
