@@ -83,13 +83,21 @@ function nextSteps(
   { isListed, isDrained }: { readonly isListed: boolean; readonly isDrained: boolean },
 ): readonly string[] {
   const word = argument(name, 'NODE')
-  const first = belongings.find(({ state, steps }) => state !== 'optional' && steps.length > 0)
+  // Nothing shows when the visitors of a dead host have been led elsewhere, so those steps accompany the last step.
+  const visitors = belongings.filter(({ kind, state }) => kind === 'ingress' && state === 'unknown')
+  const first = belongings.find(
+    (each) => each.state !== 'optional' && each.steps.length > 0 && !visitors.includes(each),
+  )
   if (first?.state === 'needed')
     return [...first.steps, `see what is left: \`sudo constellation what-if ${word}\``]
   if (first !== undefined) return first.steps
   if (!isListed) return [STATUS_STEP]
   const forget = `\`sudo constellation forget ${word}\``
-  if (!isAlive) return [`make sure that ${name} stays off, and remove it: ${forget}`]
+  if (!isAlive)
+    return [
+      ...visitors.flatMap(({ steps }) => steps),
+      `make sure that ${name} stays off, and remove it: ${forget}`,
+    ]
   if (!isDrained) return [drainStep(name)]
   return [
     ...(belongings.length > 0 ? ['go through the list above, and save what you want to keep'] : []),

@@ -40,9 +40,21 @@ async function vote(
   const status = client.status()
   if (status.etcd !== undefined) {
     const hosts = await etcdHostsOf(status.etcd.endpoints, catalog.store.nodes())
-    return hosts.values().some((names) => names.includes(name))
-      ? needed('a member of etcd', 'replace that member with etcdctl, and change etcd.endpoints on each host')
-      : []
+    if (hosts.values().some((names) => names.includes(name)))
+      return needed(
+        'a member of etcd',
+        'replace that member with etcdctl, and change etcd.endpoints on each host',
+      )
+    return status.etcd.endpoints.every(({ url }) => hosts.has(url))
+      ? []
+      : [
+          {
+            kind: 'vote',
+            state: 'unknown',
+            text: 'etcd.endpoints does not show whether it has a member of etcd',
+            steps: [],
+          },
+        ]
   }
   const voters = [...new Set(votersOf(status).flat())]
   if (member === undefined || !voters.includes(member.id)) return []
@@ -84,18 +96,21 @@ async function ingress(
     const forecast = await forecasts.get(kind)?.(signal)
     all.push(...((await forecast?.(loss, all)) ?? []))
   }
+  const pointing = `point the domains and forwarded ports that lead to ${name} at another host`
   return all.flatMap((each): Belonging | [] => {
     const { kind, outcome, remedy } = each
+    // Only the agent that a Traefik polls knows of that Traefik.
+    if (kind === 'traefik' && !isAlive) {
+      const setup = `if ${name} ran Traefik, set it up on another host: \`sudo constellation setup --traefik\``
+      const steps = outcome === 'holds' ? [pointing] : [setup, pointing]
+      return { kind: 'ingress', state: 'unknown', text: 'it may have run a Traefik for visitors', steps }
+    }
     const about = { kind: 'ingress', text: `${subjectText(each)}: ${each.text}` } as const
     if (outcome === 'down')
       return { ...about, state: 'needed', steps: [(others.length > 0 && remedy) || ADD_HOST_STEP] }
     if (outcome === 'unknown' && isAlive) return { ...about, state: 'unknown', steps: [] }
     return kind === 'traefik' && outcome === 'reduced'
-      ? {
-          ...about,
-          state: 'optional',
-          steps: [`point the domains and forwarded ports that lead to ${name} at another host`],
-        }
+      ? { ...about, state: 'optional', steps: [pointing] }
       : []
   })
 }
