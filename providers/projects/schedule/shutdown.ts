@@ -4,7 +4,7 @@ import { mayBegin } from '../model/conflicts.ts'
 import { dataHolderOf, isPooled } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { copiesOf } from '../model/record.ts'
-import { type Cluster, isShuttingDown, serves, statusOf, troubleOf } from './cluster.ts'
+import { type Cluster, isLost, isShuttingDown, serves, statusOf, troubleOf } from './cluster.ts'
 import { isLeaving, place } from './placing.ts'
 import { failedMoveOf, successorOfCordoned } from './standby/switching.ts'
 
@@ -13,9 +13,9 @@ export function isHandedOver(project: Project, node: string, cluster: Cluster): 
   const { move } = project
   if (statusOf(cluster, node) !== 'up') return false
   // The source stays until the project runs, because a start that fails goes back to it.
-  if (move !== null && move.from === node && move.to !== node) return stays(cluster, move.to)
+  if (move !== null && move.from === node && move.to !== node) return mayStay(cluster, move.to)
   if (move?.undoes !== undefined && move.to === node && move.step !== 'starting')
-    return stays(cluster, move.from)
+    return mayStay(cluster, move.from)
   if (isPooled(project))
     return (
       dataHolderOf(project) === node &&
@@ -41,6 +41,11 @@ export function isDisarming(project: Project, node: string, cluster: Cluster): b
     stays(cluster, holder) &&
     cluster.holderOf(project.name) === holder
   )
+}
+
+/** An open move outlasts a short absence of the other host, so the wait for that move must too. */
+function mayStay(cluster: Cluster, node: string): boolean {
+  return !isLost(cluster, node) && !isShuttingDown(cluster, node)
 }
 
 function stays(cluster: Cluster, node: string): boolean {

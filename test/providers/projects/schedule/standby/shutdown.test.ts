@@ -1,5 +1,6 @@
 import t from 'tap'
 import { epochOf } from '../../../../../providers/projects/model/pooled.ts'
+import { isHandedOver } from '../../../../../providers/projects/schedule/shutdown.ts'
 import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
 import { StandbyModel } from './model.ts'
 import { shutDown } from './shutdowns.ts'
@@ -115,4 +116,16 @@ t.test('a project that runs is not armed while the mark of an earlier shutdown s
   t.equal(model.pass(2).deploy('good', { takeover: 'auto' }).pass(30).record.standby?.state, 'unarmed')
   keeper.shutdownMark = undefined
   t.equal(model.pass(10).record.standby?.state, 'armed')
+})
+
+t.test('a holder waits for an open switchover until its target is lost', async (t) => {
+  const model = ready(3, 'manual')
+  Object.assign(model.holder, { shutdown: 'busy', isCordoned: true })
+  t.ok(model.reaches(() => model.record.move !== null, 5))
+  const { record, cluster } = model
+  const waitsIf = (status: 'away' | 'lost'): boolean => {
+    const nodes = cluster.nodes.map((each) => (each.name === 'n2' ? { ...each, status } : each))
+    return isHandedOver(record, 'n1', { ...cluster, nodes })
+  }
+  t.same([waitsIf('away'), waitsIf('lost')], [true, false])
 })
