@@ -1,6 +1,7 @@
 import type { ConsensusClient, LeaseInfo } from '../../../consensus/client.ts'
 import type { Catalog, CatalogInstance } from '../../../discovery/catalog/types.ts'
 import type { CheckRunner } from '../../../discovery/health/runner.ts'
+import { SHUTDOWN_META } from '../../../discovery/membership/shutdown.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import type { FeatureViews } from '../../contract/views.ts'
@@ -97,6 +98,24 @@ export class RebootConditions {
   /** Names of the services that nobody serves while this node is down. */
   onlyCopies(): readonly string[] {
     return onlyCopies(this.#with.catalog, this.#with.membership.local().name)
+  }
+
+  /**
+   * Names of the services that keep their traffic during a drain, because no host that stays serves them. A copy that is critical now
+   * is included, since it may recover during the drain.
+   */
+  exemptServices(): readonly string[] {
+    const { catalog, client, membership } = this.#with
+    const { draining } = client.status()
+    const self = membership.local()
+    const leaving = [
+      self,
+      ...membership.members().filter(({ id, meta }) => draining.includes(id) || SHUTDOWN_META in meta),
+    ]
+    const keepsServing = ({ status, node }: CatalogInstance): boolean =>
+      status !== 'critical' && !leaving.some(({ name }) => name === node.record.name)
+    const own = new Set(catalog.instancesOn(self.name).map(({ service }) => service.name))
+    return [...own].filter((name) => !catalog.instances(name).some(keepsServing))
   }
 
   services(): readonly ServiceCount[] {

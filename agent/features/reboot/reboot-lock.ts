@@ -147,7 +147,7 @@ export class RebootLock {
     }
     this.#servedBefore = this.#with.conditions.servingHosts()
     // The visitors of an only copy have nowhere else to go, so it serves them for as long as it runs.
-    if (await this.#write(keys.begin(absence, this.#with.conditions.onlyCopies())))
+    if (await this.#write(keys.begin(absence, this.#with.conditions.exemptServices())))
       this.#with.log.info('this node holds the reboot lock')
   }
 

@@ -21,7 +21,7 @@ import { drainForShutdown } from './drain.ts'
 
 interface HandOverCollaborators
   extends Pick<Host, 'node' | 'client' | 'clock' | 'log' | 'membership' | 'meta' | 'views'> {
-  readonly conditions: Pick<RebootConditions, 'heldForCluster' | 'onlyCopies' | 'servingHosts'>
+  readonly conditions: Pick<RebootConditions, 'heldForCluster' | 'exemptServices' | 'servingHosts'>
   /** Receives a line for the journal. */
   readonly tell: (line: string) => void
   /** Aborts when the agent stops. */
@@ -101,12 +101,16 @@ export class HandOver {
     if (moving.length > 0) this.#wasMovingAtMs = this.#elapsedMs
     if (this.#elapsedMs - this.#wasMovingAtMs >= LEASES_MS) return []
     if (!cordoned.includes(id)) {
-      await drainForShutdown(client, membership.local(), conditions.onlyCopies(), {
+      await drainForShutdown(client, membership.local(), conditions.exemptServices(), {
         timeoutMs: LEADERLESS_MS,
       }).catch((err) => log.debug({ err }, 'this node cannot drain itself yet'))
       return ['the drain begins']
     }
-    return [...moving, ...conditions.heldForCluster(), ...(projects?.toDisarm() ?? [])]
+    // No move to a suspected host begins, but a busy host is often suspected only for a moment.
+    const suspected = this.#others.flatMap(({ name, status, meta }) =>
+      status === 'suspect' && !(SHUTDOWN_META in meta) ? `${name} does not answer` : [],
+    )
+    return [...moving, ...suspected, ...conditions.heldForCluster(), ...(projects?.toDisarm() ?? [])]
   }
 
   #busyHosts(): readonly string[] {

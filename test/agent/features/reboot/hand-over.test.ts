@@ -24,6 +24,7 @@ async function play(
     leader: '2',
     cordoned: [],
     others: [{}],
+    status: 'alive',
     moving: [],
     held: [],
     host: 'n1',
@@ -50,13 +51,16 @@ async function play(
     },
     membership: {
       local: () => SELF,
-      members: () => [SELF, ...world.others.map((meta) => ({ id: '2', name: 'n2', status: 'alive', meta }))],
+      members: () => [
+        SELF,
+        ...world.others.map((meta) => ({ id: '2', name: 'n2', status: world.status, meta })),
+      ],
     },
     meta: { set: ({ shutdown }) => note(shutdown) },
     views: { projectsAtShutdown: async () => projects },
     conditions: {
       heldForCluster: () => world.held,
-      onlyCopies: () => [],
+      exemptServices: () => [],
       servingHosts: () => [{ name: 'shop', hosts: [world.host] }],
     },
     tell: (line) => lines.push(line),
@@ -80,6 +84,16 @@ t.test('a host waits for its projects and its leases, and says what has moved', 
 t.test('the wait for leases counts from the end of a slow move', async (t) => {
   const { steps } = await play({ 0: { moving: ['shop'], held: ['lease'] }, 60.5: { moving: [] } })
   t.match(steps, 'drain@2 stop@90 ')
+})
+
+t.test('a successor that is suspected for a moment does not end the wait', async (t) => {
+  const { steps } = await play({
+    0: { status: 'suspect' },
+    4: { status: 'alive', moving: ['shop'] },
+    9: { moving: [] },
+  })
+  t.match(steps, 'drain@2 stop@9 ')
+  t.match((await play({ 0: { status: 'suspect' } })).steps, 'drain@2 stop@30 ')
 })
 
 t.test('a project counts as running while it is being disarmed', async (t) => {

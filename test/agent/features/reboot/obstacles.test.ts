@@ -1,4 +1,5 @@
 import t from 'tap'
+import { RebootConditions } from '../../../../agent/features/reboot/conditions.ts'
 import { obstacles, type RebootContext } from '../../../../agent/features/reboot/obstacles.ts'
 import { countServices, worseServices } from '../../../../agent/features/reboot/own-services.ts'
 import type { CatalogInstance } from '../../../../discovery/catalog/types.ts'
@@ -69,4 +70,17 @@ t.test('services have to be as well as before, not better', async (t) => {
   t.strictSame(worse(['passing'], ['warning']), ['web'])
   t.strictSame(worse(['warning'], ['critical']), ['web'])
   t.strictSame(worse(['warning', 'critical'], ['warning']), [])
+})
+
+t.test('a drain exempts the services that no staying host serves, whatever their health', async (t) => {
+  const exempt = (own: CatalogInstance, others: CatalogInstance[], meta = {}, draining: string[] = []) =>
+    new RebootConditions({
+      client: { status: () => ({ draining }) },
+      membership: { local: () => node('n1'), members: () => [{ ...node('n2'), meta }] },
+      catalog: { instances: () => [own, ...others], instancesOn: () => [own] },
+    }).exemptServices()
+  t.same(exempt(web('n1'), [web('n2')]), [])
+  t.same(exempt(web('n1', { http: 'critical' }), []), ['web'])
+  t.same(exempt(web('n1'), [web('n2')], { shutdown: 'busy' }), ['web'])
+  t.same(exempt(web('n1'), [web('n2')], {}, ['n2']), ['web'])
 })
