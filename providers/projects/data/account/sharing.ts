@@ -34,6 +34,19 @@ export function sharedOn(record: Project, node: string, records: readonly Projec
   })
 }
 
+/** Returns the names of the other records that can write to the local data of a record on a host. */
+export function otherWritersOn(
+  record: Project,
+  node: string,
+  records: readonly Project[],
+): readonly string[] {
+  const own = itemsOn(record, node)
+  const writes = (theirs: ItemUse): boolean => theirs.isWriter && own.some((ours) => areShared(ours, theirs))
+  return records
+    .filter((other) => other.name !== record.name && itemsOn(other, node).some(writes))
+    .map(({ name }) => name)
+}
+
 /** Returns the projects and groups with which a record shares data on a host, as users name them, by the key of each item. */
 export function sharersOn(
   record: Project,

@@ -6,9 +6,11 @@
 import { Loop } from '../../../../runtime/loop.ts'
 import { deadline, pauseBy, within } from '../../../../runtime/wait.ts'
 import type { Container } from '../../../docker/engine/container.ts'
+import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { stopMs } from '../../../docker/stops.ts'
 import { PROJECT_LEASES } from '../../../guard/fence.ts'
 import { leaseIn } from '../../../guard/files.ts'
+import { otherWritersOn } from '../../data/account/sharing.ts'
 import type { ProjectPool } from '../../data/standby/project-pool.ts'
 import { dataHolderOf } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
@@ -180,9 +182,10 @@ export class SicknessWatch {
     this.#isEngineStopping = true
     const send = async (project: string): Promise<void> => {
       const ids = this.#idsOf(project)
+      const writers = new Set([...ids, ...this.#otherWritersOf(project)])
       poolOf(project)?.bypassEngine(ids)
       for (const dueMs = timers.now() + LAST_WRITES_MS.anyway; !signal.aborted; ) {
-        const hasEnded = this.#living()?.isDisjointFrom(new Set(ids)) === true
+        const hasEnded = this.#living()?.isDisjointFrom(writers) === true
         const isSent = (hasEnded || timers.now() >= dueMs) && (await sendLastSnapshot(project, signal))
         if (hasEnded)
           return log.info(
@@ -204,6 +207,9 @@ export class SicknessWatch {
     // A container that the engine has never described may belong to the project.
     const isKnown = living?.isSubsetOf(new Set(all.map(({ id }) => id))) === true
     if (!isKnown || this.#with.hasOpenStart(name, failure.sinceMs))
+      return { ...failure, ids, processes: 'unknown' }
+    // The containers of another project are not killed, and would write after the last snapshot.
+    if (failure.cause === 'engine' && this.#otherWritersOf(name).some((id) => living.has(id)))
       return { ...failure, ids, processes: 'unknown' }
     return { ...failure, ids, processes: ids.some((id) => living.has(id)) ? 'some' : 'none' }
   }
@@ -231,6 +237,17 @@ export class SicknessWatch {
     return this.#with
       .containers()
       .flatMap(({ id, labels }) => (leaseIn(labels) === PROJECT_LEASES + name ? id : []))
+  }
+
+  /** Returns the ids of the containers of other projects that can write to the data of a project. */
+  #otherWritersOf(name: string): string[] {
+    const { node, clusterOf, containers } = this.#with
+    const { projects } = clusterOf()
+    const project = projects.find((each) => each.name === name)
+    const writers: readonly string[] = project ? otherWritersOn(project, node, projects) : []
+    return containers().flatMap(({ id, labels }) =>
+      writers.includes(labels[COMPOSE_LABELS.project] ?? '') ? id : [],
+    )
   }
 
   #living(): ReadonlySet<string> | null {

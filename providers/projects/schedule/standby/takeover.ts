@@ -76,6 +76,8 @@ export function arm(project: Project, cluster: SchedulerView): Project {
   const sickness = sicknessOf(project, copy.node, cluster)
   // The copy lags through the fault of the holder, which can hand the project over only while it is armed.
   if (isWished && sickness !== undefined && sickness.stage !== 'no-successor') return project
+  // A read-only pool yields no further copy, so the project would never be armed again for a standby that returns.
+  if (isWished && sickness?.cause === 'disk') return project
   // A new assignment would interrupt the update of the containers.
   const isUpdating = !mayBegin('arm', project) && leaseHolder === copy.node
   if (isUseful || isUpdating || (leaseHolder !== null && leaseHolder !== copy.node)) return project

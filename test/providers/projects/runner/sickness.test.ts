@@ -14,11 +14,13 @@ import { memoryLog } from '../../../discovery/health/fixtures.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { content, Model } from '../schedule/model.ts'
 import { StandbyModel } from '../schedule/standby/model.ts'
+import { ModelSickness } from '../schedule/standby/sickness.ts'
 
 const { signal } = new AbortController()
 const CONTAINERS = [
   { id: 'db', state: 'running', labels: { [OPTIONAL_LEASE_LABEL]: 'project/shop' } },
   { id: 'guard', state: 'running', labels: {} },
+  { id: 'blog', state: 'running', labels: { 'com.docker.compose.project': 'blog' } },
 ]
 
 async function advance(timers: FakeTimers, seconds: number): Promise<void> {
@@ -159,6 +161,37 @@ t.test(
     t.same([...other.done], ['helper ends'], 'a helper that is stopped alone ends at once')
   },
 )
+
+t.test('a standby that was away when the pool turned read-only takes over on its return', async (t) => {
+  const model = new StandbyModel().deploy('good', { isWanted: true }).pass(30)
+  Object.assign(model.holder, { sickness: new ModelSickness('read-only', model), fault: 'sick' })
+  t.equal(model.set('n2', 'cut').pass(90).record.standby?.state, 'armed')
+  t.equal(model.set('n2', 'up').pass(60).running, 'n2:1')
+})
+
+t.test('the last snapshot waits for another project that writes to the pool', async (t) => {
+  const lender = async (living: string[], facts: object) => {
+    const host = Object.assign(await holder(t, living), facts)
+    host.model.others = [{ ...host.model.record, name: 'blog', standby: undefined }]
+    return host
+  }
+  const hung = await lender(['db', 'blog'], { answers: false })
+  t.same([await hung.after(150), [...hung.done]], ['unproven', []])
+  hung.living.delete('blog')
+  t.equal(await hung.after(1), 'stopping')
+
+  const stopped = await lender(['blog'], { answers: false })
+  stopped.stopSignal.resolve()
+  stopped.delivery.resolve(true)
+  await stopped.after(2)
+  t.same([...stopped.done], [])
+  stopped.living.clear()
+  await stopped.after(1)
+  t.same([...stopped.done], ['send', 'helper ends'])
+
+  const readOnly = await lender(['blog'], { fault: 'has become read-only' })
+  t.equal(await readOnly.after(40), 'released', 'nobody writes to a read-only pool')
+})
 
 t.test('a project that runs once is given up only if another host is up', async (t) => {
   const { record, cluster } = new Model().deploy(content('a'), { placement: { isOnce: true } }).pass(60)
