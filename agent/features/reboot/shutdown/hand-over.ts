@@ -124,15 +124,18 @@ export class HandOver {
       await wait(this.#with, untilMs - this.#elapsedMs)
   }
 
-  /** Waits until there is no reason to wait, and tells each reason once. */
+  /** Waits until there is no reason to wait, and tells each new reason. The last line always names a reason that still holds. */
   async #await(
     look: () => readonly string[] | Promise<readonly string[]>,
     signal: AbortSignal,
   ): Promise<void> {
     const { clock, tell } = this.#with
     const told = new Set<string>()
+    let last = ''
     for (let reasons = await look(); reasons.length > 0; reasons = await look()) {
-      for (const reason of new Set(reasons).difference(told)) {
+      const news = new Set(reasons).difference(told)
+      for (const reason of news.size > 0 || reasons.includes(last) ? news : reasons.slice(0, 1)) {
+        last = reason
         told.add(reason)
         tell(`waiting: ${reason}`)
       }

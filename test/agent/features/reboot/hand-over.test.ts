@@ -177,3 +177,13 @@ t.test(
     })
   },
 )
+
+t.test('the last line names what is still waited for after an election', async (t) => {
+  const { lines } = await play({
+    0: { moving: ['shop'] },
+    4: { leader: null },
+    5: { leader: '2' },
+    9: { moving: [] },
+  })
+  t.same(lines.slice(1, -1), ['waiting: shop', 'waiting: there is no leader', 'waiting: shop'])
+})
