@@ -240,9 +240,13 @@ export class ApiClient {
   /** The error for an answer with an error status: `CLI_DENIED` if it was 403, else `CLI_FAILED`. */
   refusal(response: Pick<ApiResponse, 'status' | 'body'>): CliError {
     const words = errorText(response.body)
+    // A conflict is the agent's considered refusal, whose words say all.
+    const isSelfExplaining = response.status === 409 && words !== ''
     return new CliError(
       response.status === 403 ? 'CLI_DENIED' : 'CLI_FAILED',
-      `the agent at ${this.address} answered ${response.status}${words === '' ? '' : `: ${words}`}`,
+      isSelfExplaining
+        ? words
+        : `the agent at ${this.address} answered ${response.status}${words === '' ? '' : `: ${words}`}`,
       { remedy: refusalRemedy(words, this.approach) },
     )
   }

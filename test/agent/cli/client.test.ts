@@ -320,7 +320,7 @@ t.test('raft transfer and remove say what was done, or why not', async (t) => {
   t.strictSame(await run('remove', 'n1'), {
     code: 1,
     out: '',
-    err: `constellation: the agent at ${agent.address} answered 409: n1 leads the cluster\n`,
+    err: 'constellation: n1 leads the cluster\n',
   })
 })
 

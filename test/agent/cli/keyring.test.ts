@@ -116,5 +116,5 @@ t.test('nodes that have not confirmed are named, and the command ends with 1', a
   t.equal((await runInProcess(['keyring', 'use', 'cccccccc', '--json', ...at])).out, `${PARTLY}\n`)
   const refused = await runInProcess(['keyring', 'remove', 'cccccccc', ...at])
   t.equal(refused.code, 1)
-  t.match(refused.err, 'answered 409: not yet, because of n2')
+  t.match(refused.err, 'constellation: not yet, because of n2')
 })
