@@ -16,7 +16,9 @@ export function noLeaderForChange(listCommand: string): CliError {
   return new CliError(
     'CLI_FAILED',
     `the cluster has no leader, so it takes no changes. Once it has one, see with "constellation ${listCommand}" whether this change was still made`,
-    { remedy: QUORUM_REMEDY },
+    {
+      remedy: `${QUORUM_REMEDY}. If one of only two hosts stays off, run \`sudo constellation projects takeover NAME\` on the other`,
+    },
   )
 }
 

@@ -50,9 +50,9 @@ export function verdict(findings: readonly Finding[], outages: readonly Applicat
   const failed = findings.filter(({ severity }) => severity === 'fail').length
   const warned = findings.length - failed
   return (
-    [failed > 0 && `${failed} failed`, warned > 0 && counted(warned, 'warning')].filter(Boolean).join(', ') ||
-    outageCounts(outages).join(', ') ||
-    'all well'
+    [...outageCounts(outages), failed > 0 && `${failed} failed`, warned > 0 && counted(warned, 'warning')]
+      .filter(Boolean)
+      .join(', ') || 'all well'
   )
 }
 

@@ -1,10 +1,11 @@
 import type { ConsensusStatus } from '../../../consensus/client.ts'
-import type { Membership } from '../../../discovery/membership/types.ts'
+import { SHUTDOWN_META } from '../../../discovery/membership/shutdown.ts'
+import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import { argument, listed } from '../../../runtime/words.ts'
 import { type Finding, finding } from '../finding.ts'
 
-const ONE_OF_TWO =
-  'Check the network of this host, and start the other one, which loses nothing. Or make sure that it is off, and run `sudo constellation projects takeover NAME` here for each project. Without projects, run `sudo constellation raft takeover`.'
+const OR_TAKE_OVER =
+  'Or make sure that the other host is off, and run `sudo constellation projects takeover NAME` here for each project. Without projects, run `sudo constellation raft takeover`.'
 
 /** Tells whether this node can reach a Raft peer. */
 export function answering(
@@ -16,29 +17,40 @@ export function answering(
   return (id) => connected.has(id) && (id === status.id || !isGone(id))
 }
 
-/** Missing voters and a missing majority. The arguments are those of `raftProblem`. */
+/** Missing voters and a missing majority. `memberOf` tells who has stopped in order. The other arguments are those of `raftProblem`. */
 export function raftFindings(
   status: ConsensusStatus,
   nameOf: (id: string) => string,
   answers: (id: string) => boolean,
+  memberOf: (id: string) => Pick<Member, 'status' | 'meta'> | undefined = () => undefined,
 ): readonly Finding[] {
   const { id, leader, role } = status
   if (status.failure !== null || status.supersededBy !== null || status.clusterId === null) return []
   // There no majority of the agents is needed.
   if (status.etcd !== undefined || status.moving !== undefined) return []
-  const silent = [...new Set(votersOf(status).flat())].filter((voter) => !answers(voter)).map(nameOf)
+  const silentIds = [...new Set(votersOf(status).flat())].filter((voter) => !answers(voter))
+  const silent = silentIds.map(nameOf)
   const lacking = lackingMajorities(status, nameOf, answers)
   // A leader notices only after a while that it is alone. Another one that answers may reach voters that this node does not.
   const isLed = leader !== null && leader !== id && (role === 'client' || answers(leader))
   if (lacking !== '' && !isLed) {
     const lost = { node: null, affects: [nameOf(id), ...silent], seen: lacking }
-    if (status.pair === undefined) return [finding('no-quorum', lost)]
+    const stop = orderlyStop(silentIds.map(memberOf), listed(silent))
+    if (status.pair === undefined)
+      return [
+        finding('no-quorum', {
+          ...lost,
+          ...(stop && { remedy: `${stop.remedy}. The cluster then goes on by itself.` }),
+        }),
+      ]
     const risk =
       status.pair.standing === 'unconfirmed'
         ? `. Projects may run twice if ${listed(silent)} has taken them over`
         : ''
-    const seen = `${listed(silent)} does not answer, and ${nameOf(id)} takes over only on your command${risk}`
-    return [finding('no-quorum', { ...lost, seen, remedy: ONE_OF_TWO })]
+    const absence = stop?.seen ?? `${listed(silent)} does not answer`
+    const back = stop?.remedy ?? 'Check the network of this host, and start the other one'
+    const seen = `${absence}, and ${nameOf(id)} takes over only on your command${risk}`
+    return [finding('no-quorum', { ...lost, seen, remedy: `${back}, which loses nothing. ${OR_TAKE_OVER}` })]
   }
   if (role === 'none' && leader !== null)
     return [finding('not-in-raft', { node: nameOf(id), seen: 'this node is no member of the Raft group' })]
@@ -55,6 +67,24 @@ export function raftFindings(
     const remedy = `Start its agent. If it is gone for good: \`sudo constellation forget ${argument(node, 'NAME')}\`.`
     return finding('voter-silent', { node, seen: `the voter ${node} does not answer`, remedy })
   })
+}
+
+/** Words the absence of voters that have all announced it, so that the network is not to blame; null for any others. */
+function orderlyStop(
+  members: readonly (Pick<Member, 'status' | 'meta'> | undefined)[],
+  names: string,
+): Pick<Finding, 'seen' | 'remedy'> | null {
+  if (members.every((each) => each?.meta[SHUTDOWN_META] !== undefined))
+    return {
+      seen: `${names} has shut down or is rebooting`,
+      remedy: `Wait for the boot, or switch ${names} on`,
+    }
+  return members.every((each) => each?.status === 'left')
+    ? {
+        seen: `the agent of ${names} has stopped`,
+        remedy: `Run \`sudo systemctl start constellation\` on ${names}`,
+      }
+    : null
 }
 
 /**

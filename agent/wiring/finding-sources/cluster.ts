@@ -72,9 +72,12 @@ export function clusterSources(parts: ClusterParts): readonly FindingSource[] {
         // A node that is cut off keeps its connections, and is slow to call the others failed.
         const isMute = (id: string) =>
           status.leader === null && id !== status.id && (!isAlive(id) || views.get(nameOf(id)) === null)
-        return raftFindings(status, nameOf, (id) => reaches(id) && !isMute(id)).map((each) =>
-          withoutAddress(each, parts.config.addresses.floating),
-        )
+        return raftFindings(
+          status,
+          nameOf,
+          (id) => reaches(id) && !isMute(id),
+          (id) => membership.get(id),
+        ).map((each) => withoutAddress(each, parts.config.addresses.floating))
       },
       summaries: () => {
         const { leader } = client.status()

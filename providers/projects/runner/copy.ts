@@ -396,7 +396,8 @@ export class Copy {
     if (failed?.task === this.#task)
       return upgradeReport({ state: 'failed', text: failed.text, ...failed.diagnosis })
     if (this.#context.isShutDown && this.#context.assignment?.version != null)
-      return { state: 'working', text: SHUTTING_DOWN }
+      // This report is still the latest just after the next boot, so it must be true then too.
+      return { state: 'working', text: 'a shutdown of its host has interrupted it' }
     if (this.#crashed !== null && failsUpdate(this.#context, this.#crashed))
       return {
         state: 'sick',

@@ -32,6 +32,8 @@ export interface Node {
   readonly isCordoned: boolean
   /** Its host shuts down in order, so it gets no new work. If another host stays, it drains itself a moment later. */
   readonly isShuttingDown?: boolean
+  /** Its agent has stopped in order. The host and its containers may still run. */
+  readonly hasLeft?: boolean
 }
 
 /** The names in a cluster of exactly two hosts. */

@@ -27,6 +27,14 @@ export function whyDown(cluster: Cluster, name: string): string | null {
     : `${name} has no working Docker or Compose`
 }
 
+/** Returns what a node has announced about the end of its host or agent, as a sentence; null if it has announced nothing. */
+export function announcedStopOf(cluster: Cluster, name: string): string | null {
+  const node = nodeOf(cluster, name)
+  if (node?.isShuttingDown)
+    return `${name} ${node.isAlive ? 'is shutting down' : 'has shut down or is rebooting'}`
+  return node?.hasLeft ? `the agent of ${name} has stopped` : null
+}
+
 /** Returns why a node cannot take a new copy of a project, as a sentence; null if it can. */
 export function whyNot(project: Project, name: string, cluster: Cluster): string | null {
   const node = nodeOf(cluster, name)

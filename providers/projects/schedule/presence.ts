@@ -71,6 +71,7 @@ export class Presence {
         lacksAddresses: member.meta[LACKS_ADDRESSES] !== undefined,
         ...(memoryBytes > 0 && { memoryBytes }),
         ...(SHUTDOWN_META in member.meta && { isShuttingDown: true }),
+        ...(member.status === 'left' && { hasLeft: true }),
         priority: Number(member.meta.priority ?? '100'),
         ...factsOf(member),
       }

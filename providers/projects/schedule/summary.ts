@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { addressOf } from '../model/groups.ts'
-import { type ModeKind, modeOf } from '../model/mode.ts'
+import { isOnlyOn, type ModeKind, modeOf } from '../model/mode.ts'
 import { kindOfMove, POOL_MOVES } from '../model/operation.ts'
 import type { Assignment, Project, Rollout } from '../model/project.ts'
 import { canaryPercent, copiesOf, copiesWanted, isRemoved, stepsOf } from '../model/record.ts'
@@ -250,6 +250,13 @@ function health(project: Project, facts: Omit<ProjectStatus, keyof Headline>, cl
   return { state: 'running', text: `version ${project.current} on ${facts.hosts.join(', ')}${note}` }
 }
 
+/** Tells whether a record without data is tied to the absent one of two hosts. `projects takeover` moves it, with or without a quorum. */
+export function awaitsPairTakeover(project: Project, cluster: Cluster): boolean {
+  const other = cluster.pair?.other
+  if (other === undefined || nodeOf(cluster, other)?.isAlive) return false
+  return modeOf(project).kind === 'pinned' && isOnlyOn(project, other)
+}
+
 function adviceFor(project: Project, copy: CopySummary, cluster: Cluster): string {
   if (copy.state !== 'unreachable') return ''
   const { kind, hasDataPerCopy } = modeOf(project)
@@ -260,8 +267,14 @@ function adviceFor(project: Project, copy: CopySummary, cluster: Cluster): strin
     case 'standby':
     case 'armed-standby':
       return `; ${standbyStatusOf(project, cluster)?.text}`
-    case 'pinned':
-      return `, and --on ties a copy to it. Bring it back, or run \`${move}\``
+    case 'pinned': {
+      const way = awaitsPairTakeover(project, cluster)
+        ? `make sure that it is off and run \`sudo constellation projects takeover ${addressOf(project)}\``
+        : modeOf(project).isSingle && copy.assignment.mayRunUnguarded
+          ? `make sure that it is off and run \`${move} --empty\``
+          : `run \`${move}\``
+      return `, and --on ties a copy to it. Bring it back, or ${way}`
+    }
     case 'guarded':
       if (!copy.assignment.mayRunUnguarded) return whyNotReplaced(project, copy, cluster)
       return ` and may still run it without the guard. If it is off for good, run \`${move} --empty\``

@@ -60,13 +60,27 @@ t.test('three hosts are not well while only one votes, unless an operator wants 
 })
 
 t.test('one host is well, and the second of two is told how to go on without the first', async (t) => {
-  const found = (ids: string, id: string, standing = 'current') => {
+  const found = (ids: string, id: string, standing = 'current', member?: object) => {
     const peers = [...ids].map((each) => ({ id: each, voter: each === 'a' }) as RaftPeer)
     const status = { ...new FakeConsensus().status(), id, leader: 'a', peers }
     const pair = ids.length === 2 && { pair: { other: 'a', standing } }
-    return raftFindings({ ...status, ...pair }, String, (each) => each === id)
+    return raftFindings(
+      { ...status, ...pair },
+      String,
+      (each) => each === id,
+      () => member,
+    )
   }
   t.same(found('a', 'a'), [])
+  for (const ids of ['ab', 'abc']) {
+    t.match(found(ids, 'b', 'current', { status: 'left', meta: {} }), [
+      { remedy: /^Run .*systemctl start.* on a/ },
+    ])
+    t.match(found(ids, 'b', 'current', { status: 'left', meta: { shutdown: 'done' } }), [
+      { remedy: /^Wait for the boot/ },
+    ])
+    t.match(found(ids, 'b', 'current', { status: 'failed', meta: {} }), [{ remedy: /^Check the network/ }])
+  }
   t.match(found('ab', 'b', 'unconfirmed'), [{ seen: /may run twice/ }])
   t.match(found('ab', 'b'), [
     {

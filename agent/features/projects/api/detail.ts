@@ -9,6 +9,7 @@ import { canaryPercent, isCanaryStalled, liveVersions } from '../../../../provid
 import type { DataItem } from '../../../../providers/projects/model/version.ts'
 import { whyStopsFirst } from '../../../../providers/projects/runner/update/stop-first.ts'
 import { type Cluster, nodeOf, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { announcedStopOf } from '../../../../providers/projects/schedule/eligibility.ts'
 import { followStatusOf } from '../../../../providers/projects/schedule/following.ts'
 import {
   type CopySummary,
@@ -55,9 +56,14 @@ export function shownSummary(
 function whyDownInPair(project: Project, cluster: Cluster): readonly [cause: string, way: string] | null {
   if (cluster.pair === undefined) return null
   const { own, other, isWaiting } = cluster.pair
-  if (nodeOf(cluster, other)?.isAlive) return null
-  const way = (words: string): string =>
-    `. Bring ${other} back, or make sure that it is off and run \`sudo constellation ${words}\` on ${own}`
+  const node = nodeOf(cluster, other)
+  if (node?.isAlive) return null
+  const absence = announcedStopOf(cluster, other) ?? `${other} does not answer`
+  const back =
+    node?.hasLeft && !node.isShuttingDown
+      ? `Start the agent of ${other}, or make sure that the host`
+      : `Bring ${other} back, or make sure that it`
+  const way = (words: string): string => `. ${back} is off and run \`sudo constellation ${words}\` on ${own}`
   const name = projectOf(project)
   const { hasLocalData, isGuarded } = modeOf(project)
   if (isOnlyOn(project, other))
@@ -66,7 +72,7 @@ function whyDownInPair(project: Project, cluster: Cluster): readonly [cause: str
           `${other} does not answer, and has its only data`,
           `${way('raft takeover')}, and then restore a backup`,
         ]
-      : [`${other} does not answer`, way(`projects takeover ${name}`)]
+      : [absence, way(`projects takeover ${name}`)]
   if (isWaiting)
     return [
       `${own} has booted, and waits to hear whether ${other} has taken over`,

@@ -7,6 +7,7 @@ import { copiesOf, withHostReplaced } from '../../../../providers/projects/model
 import { isLost, serves } from '../../../../providers/projects/schedule/cluster.ts'
 import { ranked, whyNot } from '../../../../providers/projects/schedule/eligibility.ts'
 import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
+import { awaitsPairTakeover } from '../../../../providers/projects/schedule/summary.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { ADD_HOST_STEP, type Belonging } from '../../../contract/belongings.ts'
 import { lastBackupsOf } from '../forecast/facts.ts'
@@ -42,6 +43,10 @@ export function copyBelongings(record: Project, replacement: Replacement): reado
   if (!isAlive && standby !== null)
     return needed(
       `make sure that ${name} is off, and go on with the copy on ${standby}: \`sudo constellation projects takeover ${addressOf(record)}\``,
+    )
+  if (!isAlive && awaitsPairTakeover(record, cluster))
+    return needed(
+      `make sure that ${name} is off, and take it over: \`sudo constellation projects takeover ${addressOf(record)}\``,
     )
   const to = targetOf(record, hosts, replacement)
   if (to === undefined) return needed(ADD_HOST_STEP)

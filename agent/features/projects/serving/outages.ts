@@ -1,10 +1,11 @@
 import { presentGroups } from '../../../../providers/projects/groups/summary.ts'
 import { byProject, labelOf } from '../../../../providers/projects/model/groups.ts'
+import { kindOfMove } from '../../../../providers/projects/model/operation.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { isRemoved, isVerification, liveVersions } from '../../../../providers/projects/model/record.ts'
-import { isLost, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
+import { type Cluster, isLost, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { upstreamOf } from '../../../../providers/projects/schedule/dependencies.ts'
-import { whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
+import { announcedStopOf, whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import type { CopySummary } from '../../../../providers/projects/schedule/summary.ts'
 import { type ApplicationOutage, type Disruption, OUTAGE_STATES } from '../../../findings/outages.ts'
 import { observedStatus, type ProjectEvidence } from './status.ts'
@@ -49,7 +50,12 @@ function recordOutage(record: Project, evidence: ProjectEvidence): RecordOutage 
   const { state, text, copies } = observedStatus(record, evidence)
   const own = copies.filter(({ role }) => role !== 'spare')
   const disruptions = own.map((copy) => copyDisruption(record, copy, evidence))
-  if (disruptions.includes(null)) return observation?.ofRoutes(record.name) ?? null
+  if (disruptions.includes(null)) {
+    const routes = observation?.ofRoutes(record.name) ?? null
+    return routes && mayBeStale
+      ? { ...routes, cause: `${routes.cause}, and this host has no quorum; its containers run` }
+      : routes
+  }
   const first =
     disruptions[
       Math.max(
@@ -58,18 +64,31 @@ function recordOutage(record: Project, evidence: ProjectEvidence): RecordOutage 
       )
     ]
   if (!first) return { state: 'down', cause: text }
+  const hosts = [...new Set([record.move?.from ?? [], own.map(({ node }) => node)].flat())]
+  const stops = hosts.flatMap((node) => announcedStopOf(cluster, node) ?? [])
+  const withStops = (...causes: readonly string[]): string => [...new Set([...stops, ...causes])].join('; ')
+  const cause = withStops(first.cause)
   if (mayBeStale)
     return {
       state: state === 'down' ? state : first.state,
-      cause: `${first.cause}, and this host has no quorum`,
+      cause: `${cause}, and this host has no quorum`,
       detail: text,
     }
-  const away = own.flatMap(({ node }) => whyDown(cluster, node) ?? [])
-  if (record.move !== null) return { state: 'down', cause: [...away, `it is moving (${text})`].join('; ') }
-  if (record.rollout !== null) return { ...first, cause: `${first.cause}, during a deploy`, detail: text }
+  const away = own.flatMap(({ node }) => whyAway(cluster, node) ?? [])
+  if (record.move !== null) {
+    // The text names every operation but a plain move.
+    const isPlain = kindOfMove(record.move) === undefined
+    return { state: 'down', cause: withStops(...away, isPlain ? `it is moving (${text})` : text) }
+  }
+  if (record.rollout !== null) return { ...first, cause: `${cause}, during a deploy`, detail: text }
   // The advice for a lost host would be rash while it may only be restarting.
   const isEarly = away.length > 0 && !record.standby && !own.some(({ node }) => isLost(cluster, node))
-  return { ...first, ...(text !== first.cause && !isEarly && { detail: text }) }
+  return { ...first, cause, ...(text !== first.cause && !isEarly && { detail: text }) }
+}
+
+function whyAway(cluster: Cluster, node: string): string | null {
+  const why = whyDown(cluster, node)
+  return why === null ? null : (announcedStopOf(cluster, node) ?? why)
 }
 
 function copyDisruption(
@@ -81,7 +100,7 @@ function copyDisruption(
   if (seen === null) return null
   // The scheduler counts a host as away while its Docker hangs, but the containers may go on serving.
   if (seen !== undefined && nodeOf(cluster, node)?.isAlive) return seen
-  const away = whyDown(cluster, node)
+  const away = whyAway(cluster, node)
   if (away !== null) return { state: 'down', cause: away }
   if (seen !== undefined) return seen
   // The host runs an earlier release, so there is only its report.

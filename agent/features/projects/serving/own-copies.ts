@@ -2,7 +2,8 @@ import { probeEngine } from '../../../../providers/docker/engine/docker-engine.t
 import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
 import { TICK_MS } from '../../../../providers/networks/channel.ts'
 import type { ClusterNetworks } from '../../../../providers/networks/networks.ts'
-import { LABELS } from '../../../../providers/projects/model/project.ts'
+import { byProject } from '../../../../providers/projects/model/groups.ts'
+import { LABELS, type Project } from '../../../../providers/projects/model/project.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
 import { within } from '../../../../runtime/wait.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -18,6 +19,7 @@ export async function ownDisruptions(
   { node, views, clock }: Pick<Host, 'node' | 'views' | 'clock'>,
   runner: Pick<Runner, 'copyOf' | 'clusterNetworks'>,
   records: readonly string[],
+  projects: readonly Project[],
 ): Promise<Record<string, Disruption | null>> {
   if (views.containers === undefined) return {}
   const { engine, source, shares } = views.containers
@@ -45,7 +47,7 @@ export async function ownDisruptions(
     if (copy === undefined) return { state: 'unknown', cause: `${node} has not looked at its containers yet` }
     const why = await copy.whyNotServing(byRecord.get(record) ?? [], signal)
     if (why !== null) return { state: 'down', cause: `${node}: ${why}` }
-    return networkDisruption(runner.clusterNetworks, record, node)
+    return networkDisruption(runner.clusterNetworks, record, node, projects)
   }
   const entries = records.map(async (record) => [
     record,
@@ -59,19 +61,42 @@ export async function ownDisruptions(
   return Object.fromEntries(await Promise.all(entries))
 }
 
-function networkDisruption(networks: ClusterNetworks | null, record: string, own: string): Disruption | null {
+function networkDisruption(
+  networks: ClusterNetworks | null,
+  record: string,
+  own: string,
+  projects: readonly Project[],
+): Disruption | null {
   if (networks === null) return null
-  const { held, uses, allocations } = networks.state.now
+  const { held, uses, allocations, peers } = networks.state.now
+  const groups = byProject(projects).find((all) => all.some(({ name }) => name === record))
   for (const network of held) {
     const { name } = network
-    if (!uses.some((each) => each.record === record && each.network === name)) continue
+    const use = uses.find((each) => each.record === record && each.network === name)
+    if (use === undefined) continue
     if (!networks.links.isUp(network))
       return { state: 'down', cause: `${own}: the link of the network "${name}" is down` }
+    // The last announcement of a silent host may be old, so the records tell where the project's own containers are.
+    const mayNeed = (node: string): boolean =>
+      use.isExternal ||
+      groups === undefined ||
+      groups.some(({ assignments }) =>
+        assignments.some((each) => each.node === node && each.role !== 'spare'),
+      ) ||
+      peers.some(
+        (peer) =>
+          peer.node === node &&
+          peer.endpoints.some(
+            (each) => each.network === name && !groups.some((group) => group.name === each.record),
+          ),
+      )
     const unreached = allocations
       .find((each) => each.name === name)
       ?.hosts.find(
         ({ node, hasLeft }) =>
-          !hasLeft && (networks.exchange.peers.get(node)?.missedTicks ?? 0) * TICK_MS > SILENT_MS,
+          !hasLeft &&
+          (networks.exchange.peers.get(node)?.missedTicks ?? 0) * TICK_MS > SILENT_MS &&
+          mayNeed(node),
       )
     // The copy may need nothing that runs on that host.
     if (unreached !== undefined)

@@ -16,7 +16,9 @@ export function setUpServing(
 ): ProjectsContext['observe'] {
   if (runner !== null)
     host.reports.offer(REPORT, async (records) =>
-      (await import('./own-copies.ts')).ownDisruptions(host, runner, [records].flat().map(String)),
+      (await import('./own-copies.ts')).ownDisruptions(host, runner, [records].flat().map(String), [
+        ...store.projects.values.values(),
+      ]),
     )
   const ask = freshReports(host, REPORT)
   const observe: ProjectsContext['observe'] = async (records, found) =>

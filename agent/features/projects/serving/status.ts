@@ -1,5 +1,5 @@
 import type { Project } from '../../../../providers/projects/model/project.ts'
-import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import type { CopySummary, ProjectStatus } from '../../../../providers/projects/schedule/summary.ts'
 import { shownSummary } from '../api/detail.ts'
 import type { ProjectObservation } from './observation.ts'
@@ -25,11 +25,34 @@ export function observedStatus(
   const isStale = mayBeStale && !isConfirmed
   const reported = shownSummary(project, cluster, isStale || (mayBeStale && isLeaseWaived), isLeaseWaived)
   const status = withObservedCopies(project, reported, observation)
+  // The scheduler counts a host as away while its Docker hangs, but the containers may go on serving.
+  const mayServe = ({ node, state, assignment }: CopySummary): boolean =>
+    state === 'unreachable' &&
+    assignment.version !== null &&
+    nodeOf(cluster, node)?.isAlive === true &&
+    observation.ofCopy(project.name, node)?.state === 'unknown'
+  if (status.state === 'down' && !mayBeStale && status.copies.some(mayServe))
+    return { ...status, state: 'unknown' }
+  if (status.state === 'starting') return withServingCopies(project, status, observation)
   if (status.state !== 'running' && status.state !== 'degraded') return status
   if (isStale) return { ...status, state: 'unknown', ready: 0 }
   const routes = observation.ofRoutes(project.name)
   if (routes === null || (status.state === 'degraded' && routes.state !== 'down')) return status
   return { ...status, state: routes.state, text: `${routes.cause}; its containers run` }
+}
+
+/** Counts the copies that serve while their hosts still work, as on the guard. The state stays, since scripts wait for `running` as the end of that work. */
+function withServingCopies(
+  { name }: Project,
+  status: ProjectStatus,
+  observation: ProjectObservation,
+): ProjectStatus {
+  const ready = status.copies.filter(
+    ({ node, role, assignment }) =>
+      role === 'copy' && assignment.version !== null && observation.ofCopy(name, node) === null,
+  ).length
+  if (ready <= status.ready || observation.ofRoutes(name) !== null) return status
+  return { ...status, ready, text: `it serves; ${status.text}` }
 }
 
 /** Corrects the copies that have reported `ready`, and do not confirm it. */

@@ -28,6 +28,11 @@ export function requirePooled(project: Project): asserts project is PooledProjec
  * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
  */
 export function takenOver(project: Project, id: string, cluster: Cluster): Project {
+  requireNotRemoved(project)
+  if (!isPooled(project) && copiesOf(project).some(({ node }) => isLost(cluster, node)))
+    throw refused(
+      `"${project.name}" has no standby that could take over; \`constellation projects ${project.name}\` says how to start it on another host`,
+    )
   requirePooled(project)
   requireAllowed('rescue', project)
   const { name } = project

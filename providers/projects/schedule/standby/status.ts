@@ -3,7 +3,7 @@ import { operationOf } from '../../model/operation.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
-import { type Cluster, sicknessOf, statusOf, troubleOf } from '../cluster.ts'
+import { type Cluster, nodeOf, sicknessOf, statusOf, troubleOf } from '../cluster.ts'
 import { whyDown } from '../eligibility.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { hasCurrentCopy, poolReportOf } from './choosing.ts'
@@ -107,7 +107,10 @@ function withoutHolder(project: PooledProject, cluster: Cluster): StandbyLine {
     return ['taking-over', `${node} takes over once the lease of ${holder} has ended`]
   if (!poolReportOf(project, node, cluster)?.newestEpoch)
     return ['waiting', `${node} has no copy yet; bring ${holder} back`]
-  const way = `Bring ${holder} back, or make sure that it is off and run \`constellation projects takeover ${name}\``
+  const first = nodeOf(cluster, holder)?.isAlive
+    ? `Check Docker on ${holder} if this lasts, or switch that host off`
+    : `Bring ${holder} back, or make sure that it is off`
+  const way = `${first} and run \`constellation projects takeover ${name}\``
   return ['waiting', `${copyText(project, cluster)}. ${way}`]
 }
 

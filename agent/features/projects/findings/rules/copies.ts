@@ -8,7 +8,11 @@ import {
   isEveryHostEligible,
   whyNoHost,
 } from '../../../../../providers/projects/schedule/placement-change.ts'
-import type { CopySummary, ProjectStatus } from '../../../../../providers/projects/schedule/summary.ts'
+import {
+  awaitsPairTakeover,
+  type CopySummary,
+  type ProjectStatus,
+} from '../../../../../providers/projects/schedule/summary.ts'
 import { argument, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
@@ -50,7 +54,9 @@ export function awayHosts({ project, summary, cluster }: ProjectFacts): readonly
       const move = `sudo constellation projects move NAME ${argument(other ?? 'OTHER', 'OTHER')}${from}`
       const way = hasLocalData
         ? `If it is lost for good, \`sudo constellation projects restore NAME\` brings back the newest backup. Or put your own copy of the data on ${other ?? 'another host'} (volumes as ${name}_VOLUME, folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
-        : `If it is off for good, \`${move}${project.placement.isOnce ? ' --empty' : ''}\` starts the copy on another host.`
+        : awaitsPairTakeover(project, cluster)
+          ? 'Or make sure that it is off, and run `sudo constellation projects takeover NAME`.'
+          : `If it is off for good, \`${move}${project.placement.isOnce ? ' --empty' : ''}\` starts the copy on another host.`
       const isCordoned = cluster.nodes.some((each) => each.name === node && each.isCordoned)
       return finding('project-host-away', {
         // Notifications keep silent about a node that is away or cordoned. Only the second is wanted here.

@@ -1,7 +1,8 @@
 import t, { type Test } from 'tap'
-import { outageLines } from '../../../../../agent/cli/doctor/lines.ts'
+import { outageLines, verdict } from '../../../../../agent/cli/doctor/lines.ts'
 import { projectOutages } from '../../../../../agent/features/projects/serving/outages.ts'
 import { ownDisruptions } from '../../../../../agent/features/projects/serving/own-copies.ts'
+import { observedStatus } from '../../../../../agent/features/projects/serving/status.ts'
 import type { Disruption } from '../../../../../agent/findings/outages.ts'
 import { whyNotServing } from '../../../../../providers/projects/runner/serving.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
@@ -45,11 +46,17 @@ t.test('a project runs only while its host and its routes confirm that', async (
   ])
   consensus.leader = null
   t.same(await says(null), ['running', 'running'], 'an answer needs no quorum')
+  t.match(
+    (await says(null, { state: 'down', cause: 'no address' }))[2],
+    /no address, and this host has no quorum/,
+  )
   t.match(await says(undefined), ['unknown', 'unknown', /unknown state: .*no quorum/, /the last report was/])
   consensus.leader = 'peer-1'
   await change({ move: { id: 'm', from: 'n1', to: 'n2', step: 'stopping', sinceMs: 0 } })
   t.same(await says(null), ['moving', 'moving'], 'a change is no outage while the copy serves')
   t.match(await says(PAUSED), ['moving', 'moving', /^shop is down: it is moving \(from n1 to n2/])
+  await change({ move: { id: 'm', kind: 'restore', from: 'n1', to: 'n1', step: 'starting', sinceMs: 0 } })
+  t.equal((await says(PAUSED))[2], 'shop is down: the restore on n1: starting')
   await change({ move: null })
   lose('n1')
   t.match(await says(SILENT), ['down', 'down', 'shop is down: n1 is away', /projects takeover shop/])
@@ -60,13 +67,17 @@ t.test('a project runs only while its host and its routes confirm that', async (
 t.test(
   'a project whose host lives and whose Docker hangs is not called down, since it may serve',
   async (t) => {
-    const { context, lose } = await shop(t)
+    const { context, lose, record } = await shop(t)
     lose('n1')
     const lost = context.clusterOf()
     const cluster = { ...lost, nodes: lost.nodes.map((node) => ({ ...node, isAlive: true })) }
     const hung: Disruption = { state: 'unknown', cause: 'Docker on n1 does not answer' }
     const observation = { ofCopy: () => hung, ofRoutes: () => null }
     t.match(projectOutages({ cluster, mayBeStale: false, observation }), [hung])
+    t.match(observedStatus(record(), { cluster, mayBeStale: false, observation }), {
+      state: 'unknown',
+      text: /Check Docker on n1/,
+    })
   },
 )
 
@@ -82,6 +93,38 @@ t.test('an armed project without a spare voter, and without a quorum', async (t)
   t.equal((await get('?protection=true')).projects[0].protection.data[0].standby.state, 'alone')
   consensus.leader = null
   t.match(await says(PAUSED), ['down', 'down', /^shop is down: .*no quorum/, /start shop --without-quorum/])
+})
+
+t.test('the first line tells what the host has announced, and the last counts the application', async (t) => {
+  const cluster = (await shop(t)).context.clusterOf()
+  const outagesWith = (facts: object) =>
+    projectOutages({
+      cluster: {
+        ...cluster,
+        nodes: cluster.nodes.map((node) => (node.name === 'n1' ? { ...node, ...facts } : node)),
+      },
+      mayBeStale: false,
+      observation: { ofCopy: () => PAUSED, ofRoutes: () => null },
+    })
+  const left = { status: 'away', isAlive: false, hasLeft: true }
+  t.has(outagesWith({ isShuttingDown: true }), [{ cause: `n1 is shutting down; ${PAUSED.cause}` }])
+  t.has(outagesWith({ ...left, isShuttingDown: true }), [{ cause: 'n1 has shut down or is rebooting' }])
+  t.has(outagesWith(left), [{ state: 'down', cause: 'the agent of n1 has stopped' }])
+  t.equal(verdict([{ severity: 'warn' }], outagesWith({})), '1 application down, 1 warning')
+})
+
+t.test('a copy whose host still works on it counts as ready only if visitors are served', async (t) => {
+  const { context, record } = await shop(t)
+  const cluster = { ...context.clusterOf(), reportsOf: () => new Map() }
+  const shown = (copy: Disruption | null | undefined, routes: Disruption | null) =>
+    observedStatus(record(), {
+      cluster,
+      mayBeStale: false,
+      observation: { ofCopy: () => copy, ofRoutes: () => routes },
+    })
+  t.match(shown(null, null), { state: 'starting', ready: 1, text: /^it serves; n1: / })
+  for (const status of [shown(PAUSED, null), shown(undefined, null), shown(null, SILENT)])
+    t.match(status, { ready: 0, text: /^n1: / })
 })
 
 const container = (id: string, more = {}) => ({
@@ -102,6 +145,9 @@ async function answer(
     isLinked = true,
     missedTicks = 0,
     aside = '',
+    roleOnN3 = 'copy',
+    recordOnN3 = 'shop',
+    isExternal = false,
     clock = systemClock,
   } = {},
 ) {
@@ -124,7 +170,8 @@ async function answer(
   }
   const now = {
     held: [{ name: 'back' }],
-    uses: [{ record: 'shop', network: 'back' }],
+    uses: [{ record: 'shop', network: 'back', isExternal }],
+    peers: [{ node: 'n3', endpoints: [{ network: 'back', record: recordOnN3 }] }],
     allocations: [{ name: 'back', hosts: [{ node: 'n3' }] }],
   }
   const runner = {
@@ -137,7 +184,12 @@ async function answer(
       exchange: { peers: new Map([['n3', { missedTicks }]]) },
     },
   }
-  const { shop } = await ownDisruptions({ node: 'n1', views: { containers }, clock }, runner, ['shop'])
+  const { shop } = await ownDisruptions(
+    { node: 'n1', views: { containers }, clock },
+    runner,
+    ['shop'],
+    [{ name: 'shop', assignments: [{ node: 'n3', role: roleOnN3 }] }],
+  )
   return shop && `${shop.state}: ${shop.cause}`
 }
 
@@ -159,6 +211,10 @@ t.test('a host tells at once what keeps its copy from serving', async (t) => {
   t.equal(await answer([container('web', starting)], { listed: well }), null, 'an event that is not read yet')
   t.equal(await answer(well, { isLinked: false }), 'down: n1: the link of the network "back" is down')
   t.equal(await answer(well, { missedTicks: 100 }), 'unknown: n1: the network "back" does not reach n3')
+  const idle = { missedTicks: 100, roleOnN3: 'spare' }
+  t.equal(await answer(well, idle), null, 'nothing of the project runs on the silent host')
+  t.match(await answer(well, { ...idle, recordOnN3: 'blog' }), /^unknown/)
+  t.match(await answer(well, { ...idle, isExternal: true }), /^unknown/)
   const silent = 'unknown: Docker on n1 does not answer'
   t.equal(await answer(well, { engine: () => Promise.reject(new Error('refused')) }), silent)
   const clock = { after: (_ms, act) => systemClock.after(0, act) }

@@ -1,5 +1,8 @@
 import t, { type Test } from 'tap'
+import { copyBelongings } from '../../../../../agent/features/projects/belongings/copies.ts'
+import { awayHosts } from '../../../../../agent/features/projects/findings/rules/copies.ts'
 import { refused } from '../../../../../consensus/errors.ts'
+import { summaryOf } from '../../../../../providers/projects/schedule/summary.ts'
 import { until } from '../../../../until.ts'
 import { host } from '../api/fixtures.ts'
 import { requestOf, WEB, WITH_DB } from '../api/server.ts'
@@ -139,3 +142,29 @@ t.test(
     t.equal(raft.takeovers, 0)
   },
 )
+
+t.test('every remedy for a project that `--on` ties to the lost host is the takeover', async (t) => {
+  const { run, cli, lose, loseVoter, record, context, world } = await pair(t)
+  await run(requestOf(WEB, { placement: on('n1') }))
+  lose('n1')
+  const [project, cluster] = [record(), context.clusterOf()]
+  const summary = summaryOf(project, cluster)
+  for (const text of [
+    summary.text,
+    awayHosts({ project, summary, cluster })[0].remedy,
+    copyBelongings(project, { leaving: { name: 'n1', isAlive: false }, cluster })[0].steps[0],
+  ])
+    t.match(text, /make sure that \w+ is off.*`sudo constellation projects takeover /)
+  world.pair = undefined
+  t.match(
+    (await cli(`${TAKEOVER} --yes`)).err,
+    /`constellation projects shop` says how/,
+    'a third host has joined',
+  )
+  t.match((await cli('projects shop')).out, /projects move shop NODE/)
+  world.pair = cluster.pair
+  loseVoter()
+  t.match((await cli('projects stop shop')).err, /projects takeover NAME/)
+  world.nodes[0] = { ...world.nodes[0], hasLeft: true }
+  t.match((await cli('projects')).out, /the agent of n1 has stopped\. Start the agent of n1/)
+})
