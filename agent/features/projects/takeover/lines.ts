@@ -14,7 +14,9 @@ export function copyLines(
   to: string,
 ): readonly string[] {
   return [
-    ageMs == null ? `${to} does not say how old its copy is.` : `The copy on ${to} is ${lasting(ageMs)} old.`,
+    ageMs == null
+      ? `${to} does not say how old its copy is.`
+      : `The copy on ${to} is ${lasting(ageMs)} old. That includes any time for which ${from} has been off, and has written nothing.`,
     ...(reason ? [`The start will probably fail: ${reason}.`] : []),
     `${address} starts on ${to} without the writes that ${from} has accepted since. Those are kept aside on ${from}, and never merged.`,
   ]

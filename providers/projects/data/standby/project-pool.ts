@@ -137,8 +137,14 @@ export class ProjectPool {
       if (epoch > 0) await this.requireNoWriter(signal).then(() => this.hideNames(signal))
       const kept = this.snapshots.findLast((each) => each.epoch === epoch && each.kind === 'unsent')?.name
       const unlessSameAs = kept ?? project.standby.epochs.find(({ number }) => number > epoch)?.last ?? null
+      // The record may have got new versions since the takeover. Each version that started here has left a snapshot first.
+      const version =
+        this.snapshots.findLast((each) => each.epoch <= epoch && each.kind !== 'unsent')?.version ??
+        writingVersionOf(project)
       const unsent =
-        epoch === 0 ? null : await this.#snapshot(project, { epoch, kind: 'unsent', unlessSameAs }, signal)
+        epoch === 0
+          ? null
+          : await this.#snapshot(project, { epoch, kind: 'unsent', version, unlessSameAs }, signal)
       if (unsent !== null)
         log.warn(
           { project: project.name, snapshot: unsent },

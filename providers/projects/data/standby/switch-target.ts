@@ -75,7 +75,11 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       )
     if (move.kind === 'takeover' && (certainMs ?? 0) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX)
       throw refusal(`the copy on ${node} is ${age} old`)
-    return offering(attempt, `it has taken over from ${move.from} with a copy that was ${age} old`, copy.name)
+    return offering(
+      attempt,
+      `it has taken over from ${move.from} with a copy that was ${age} old, counting the downtime, in which nothing was written`,
+      copy.name,
+    )
   }
   return { check: async () => progressOf('checked', ''), copy: () => pool.alone(signal, offer) }
 }
