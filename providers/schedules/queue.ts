@@ -32,7 +32,7 @@ export interface TaskOutcome {
   readonly isOk: boolean
   /** One line for people. */
   readonly text: string
-  /** The run has failed only because its agent or its host went away. */
+  /** The run has failed because an agent or a host went away, or because its subject was changed meanwhile. */
   readonly isInterrupted?: true
   /** What the queue wants to remember about the run. */
   readonly facts?: Readonly<Record<string, string>>
@@ -76,6 +76,8 @@ const SKEW_MS_MAX = 600_000
 const LATE_MS = { min: 120_000, max: 7_200_000 }
 /** An interrupted run says nothing against its task, so the pause after it is at most this long at first. */
 const INTERRUPTED_RETRY_MS = 60_000
+/** The pause stays that short this many more times. Then it grows, because the run itself may be what brings its agent down. */
+const INTERRUPTIONS_FORGIVEN = 5
 const RUN_MS_MAX = 12 * 3_600_000
 
 export function taskStateOf({ tasks }: QueueState, key: string): TaskState {
@@ -107,7 +109,8 @@ export function nextRunMs(task: QueuedTask, state: TaskState, nowMs: number): nu
   const scheduledMs = scheduledAfter(schedule, Math.max(last.startedMs, last.endedMs))
   if (last.isOk) return scheduledMs
   const firstMs = last.isInterrupted ? Math.min(retryMs, INTERRUPTED_RETRY_MS) : retryMs
-  return Math.min(scheduledMs, last.endedMs + backoffMs({ firstMs, maxMs: schedule.everyMs }, failures - 1))
+  const doublings = Math.max(0, failures - 1 - (last.isInterrupted ? INTERRUPTIONS_FORGIVEN : 0))
+  return Math.min(scheduledMs, last.endedMs + backoffMs({ firstMs, maxMs: schedule.everyMs }, doublings))
 }
 
 /** Tells whether a run has worked on something else than the task would now. An interrupted run has no input, and waits for its retry. */

@@ -185,7 +185,14 @@ export class TaskRunner {
       )
     const outcomeOf = (key: string): TaskOutcome => {
       const { input } = tasks.find((each) => each.key === key) ?? {}
-      return { ...(outcomes.get(key) ?? failureOf('it has not run')), ...(input !== undefined && { input }) }
+      const outcome = outcomes.get(key) ?? failureOf('it has not run')
+      // An obstacle that has come up during the run is the likely cause of its failure.
+      const isInterrupted =
+        !outcome.isOk &&
+        this.#queueOf(queue.name)
+          ?.tasks(context.state)
+          .some((each) => each.key === key && each.node === null)
+      return { ...outcome, ...(isInterrupted && { isInterrupted }), ...(input !== undefined && { input }) }
     }
     while (
       !stopping.aborted &&

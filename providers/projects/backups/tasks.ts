@@ -1,5 +1,5 @@
 import { parseTarget } from '../../restic/target.ts'
-import { type QueuedTask, type QueueState, taskStateOf } from '../../schedules/queue.ts'
+import { type QueuedTask, type QueueState, type TaskState, taskStateOf } from '../../schedules/queue.ts'
 import {
   type BackupMethod,
   type BackupPolicy,
@@ -72,7 +72,9 @@ export function backupTasksOf(
       schedule,
       sinceMs: target.sinceMs,
       retryMs: RETRY_MS[kind],
-      ...host,
+      ...(host.node === null || state.running?.tasks.includes(key)
+        ? host
+        : (awaitedTarget(target, taskStateOf(state, key), cluster) ?? host)),
       ...(group && { group }),
     }
   }
@@ -156,6 +158,18 @@ function savingHost(project: Project, { address }: BackupTarget, copy: string, c
   const usesStandby =
     isPooled(project) && !address.startsWith('/') && hasCurrentCopy(project, project.standby.node, cluster)
   return { node: usesStandby ? project.standby.node : node, obstacle: null }
+}
+
+/** After a failure, a task waits for the host of its target. More attempts would only lengthen the pause beyond that host's return. */
+function awaitedTarget(
+  { address }: BackupTarget,
+  { failures, isRequested }: TaskState,
+  cluster: Cluster,
+): TaskHost | null {
+  const peer = failures === 0 || isRequested ? null : parseTarget(address).node
+  if (peer === null || (nodeOf(cluster, peer)?.isAlive && statusOf(cluster, peer) !== 'away')) return null
+  const down = whyDown(cluster, peer)
+  return down === null ? null : hindered(down)
 }
 
 function anyHost(cluster: Cluster): TaskHost {

@@ -252,3 +252,19 @@ t.test('an interrupted run is no success, and is repeated sooner than one that h
   await pass(7)
   t.same([minutes(), state().tasks.k?.lastOk], [[0, 1], null])
 })
+
+t.test(
+  'runs that meet an obstacle are repeated after a minute, until that has happened six times',
+  async (t) => {
+    const { world, start, pass, minutes, state } = await setUp(t)
+    const schedule = { everyMs: 60 * MINUTE_MS, anchorMs: 0 }
+    Object.assign(world, {
+      fails: true,
+      runMs: 1,
+      tasksSeenBy: () => [{ schedule, node: state().running ? null : 'n1' }],
+    })
+    start('n1')
+    await pass(13)
+    t.same(minutes(), [0, 1, 2, 3, 4, 5, 6, 8, 12])
+  },
+)

@@ -31,11 +31,10 @@ export async function requestRun(
   if (name === CLUSTER_POLICY && kind === 'verify')
     throw new ProjectError('PRJ_REFUSED', 'only the backups of projects can be verified')
   const target = address === undefined ? undefined : targetIn(policy, address)
-  const tasks = backupTasksOf(
-    policy,
-    store.queues.values.get(backupQueueOf(name)) ?? NEW_QUEUE,
-    clusterOf(),
-  ).filter((task) => task.kind === kind && task.target === (target ?? task.target))
+  // Earlier failures do not hold up a request.
+  const tasks = backupTasksOf(policy, NEW_QUEUE, clusterOf()).filter(
+    (task) => task.kind === kind && task.target === (target ?? task.target),
+  )
   if (tasks.length === 0)
     throw new ProjectError(
       'PRJ_NOT_FOUND',

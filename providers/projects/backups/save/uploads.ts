@@ -2,6 +2,7 @@ import { sizeText } from '../../../../runtime/text.ts'
 import { ResticError } from '../../../restic/errors.ts'
 import type { Repository, SavedResticSnapshot, SaveOrder } from '../../../restic/repository.ts'
 import type { ResticSnapshot } from '../../../restic/snapshot.ts'
+import { parseTarget } from '../../../restic/target.ts'
 import { type TaskOutcome, taskStateOf } from '../../../schedules/queue.ts'
 import { failureOf, type RunContext } from '../../../schedules/task-runner.ts'
 import { afterMsOf, retentionOf } from '../../model/backups/dates.ts'
@@ -65,7 +66,7 @@ export class Uploads {
       tell(`opening ${tasks.map(({ target }) => target.address).join(', ')}`)
       await Promise.all(
         tasks.map((task) =>
-          this.#open(task).catch((error) => this.#outcomes.set(task.key, failureOf(error))),
+          this.#open(task).catch((error) => this.#outcomes.set(task.key, outcomeOf(task, error))),
         ),
       )
       this.#requireActive()
@@ -73,7 +74,7 @@ export class Uploads {
       tell('completing the backup')
       await this.#each((upload) => this.#complete(upload, facts), signal)
     } catch (error) {
-      for (const { key } of tasks) this.#outcomes.getOrInsert(key, failureOf(error))
+      for (const task of tasks) this.#outcomes.getOrInsert(task.key, outcomeOf(task, error))
     }
     // The remains of this attempt would otherwise keep the target full, and a shorter retention could never take effect.
     await Promise.all(this.#full.map((upload) => this.#tidy(upload, true)))
@@ -199,7 +200,7 @@ export class Uploads {
     const attempt = (upload: Upload): Promise<void> =>
       work(upload).catch((error) => {
         this.#active.delete(upload)
-        this.#outcomes.set(upload.task.key, failureOf(signal.reason ?? error))
+        this.#outcomes.set(upload.task.key, outcomeOf(upload.task, signal.reason ?? error))
         if (error instanceof ResticError && error.code === 'RESTIC_FULL') this.#full.push(upload)
       })
     await Promise.all([...this.#active].map(attempt))
@@ -209,4 +210,14 @@ export class Uploads {
   #requireActive(): void {
     if (this.#active.size === 0) throw new ProjectError('PRJ_FAILED', 'all targets have failed')
   }
+}
+
+/** A change of the project, or a reboot of the target's host, says nothing against the next attempt. */
+function outcomeOf({ target }: BackupTask, error: unknown): TaskOutcome {
+  const isInterrupted =
+    (error instanceof ProjectError && error.code === 'PRJ_BUSY') ||
+    (error instanceof ResticError &&
+      error.code === 'RESTIC_AWAY' &&
+      parseTarget(target.address).node !== null)
+  return { ...failureOf(error), ...(isInterrupted && { isInterrupted }) }
 }

@@ -40,15 +40,15 @@ async function backUp(changesAt: 'images' | 'snapshot' | 'upload' | 'never') {
     [{ key: 'a', copy: '', target: { address: 'n3', secret: null } }],
     { id: 'ab', state: NEW_QUEUE, signal: new AbortController().signal, tell: () => {} },
   )
-  return [steps.at(-1), outcomes.get('a')?.text]
+  return [steps.at(-1), outcomes.get('a')?.text, outcomes.get('a')?.isInterrupted === true]
 }
 
 t.test(
   'a backup leaves the pool alone once its project has changed, and names that as its cause',
   async (t) => {
-    t.match(await backUp('images'), ['images', /a change of the project has interrupted it/])
-    t.match(await backUp('snapshot'), ['snapshot', /a change of the project has interrupted it/])
-    t.match(await backUp('upload'), ['upload', /the disk fails/], 'a later change hides no failure')
-    t.match(await backUp('never'), ['snapshot', /the holder refuses/])
+    t.match(await backUp('images'), ['images', /a change of the project has interrupted it/, true])
+    t.match(await backUp('snapshot'), ['snapshot', /a change of the project has interrupted it/, true])
+    t.match(await backUp('upload'), ['upload', /the disk fails/, false], 'a later change hides no failure')
+    t.match(await backUp('never'), ['snapshot', /the holder refuses/, false])
   },
 )

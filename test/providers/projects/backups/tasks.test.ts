@@ -10,7 +10,7 @@ import {
 } from '../../../../providers/projects/model/backups/policy.ts'
 import { backupsIn, tagsOf } from '../../../../providers/projects/model/backups/tags.ts'
 import { removed, stopped } from '../../../../providers/projects/schedule/commands.ts'
-import { NEW_QUEUE, withRequests } from '../../../../providers/schedules/queue.ts'
+import { NEW_QUEUE, withRequests, withResults } from '../../../../providers/schedules/queue.ts'
 import { content, Model, VOLUME } from '../schedule/model.ts'
 import { backupOf } from '../schedule/model-backup.ts'
 import { StandbyModel } from '../schedule/standby/model.ts'
@@ -147,4 +147,21 @@ t.test('the first few bytes give no estimate', async (t) => {
   nowMs = 30_000
   hear(2e6, 5e6)
   t.match(line, /left/)
+})
+
+t.test('after a failure a backup waits for the host of its target, unless a user asks', async (t) => {
+  const model = new Model().deploy(WITH_DATA).pass(15)
+  const keys = ['backup/t/']
+  const failed = withResults(NEW_QUEUE, keys, () => ({
+    isOk: false,
+    text: '',
+    node: 'n1',
+    startedMs: 0,
+    endedMs: 0,
+  }))
+  t.equal(hostsOf(model, {}, 'backup', failed), 'n1')
+  t.equal(hostsOf(model.set('n3', 'off').pass(30)), 'n1', 'the first attempt fails, and so raises a finding')
+  t.equal(hostsOf(model, {}, 'backup', failed), 'n3 is away')
+  t.equal(hostsOf(model, { name: CLUSTER_POLICY }, 'backup', failed), 'n3 is away')
+  t.equal(hostsOf(model, {}, 'backup', withRequests(failed, keys)), 'n1')
 })

@@ -2,6 +2,7 @@ import { pause } from '../../../../../runtime/wait.ts'
 import { lasting } from '../../../../../runtime/words.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import type { CliIo } from '../../../../cli/io.ts'
+import { localTime } from '../../../../cli/table.ts'
 import { untilSignal } from '../../../../process/signals.ts'
 import type { BackupStatusAnswer, BackupTaskStatus } from '../../api/backups/answers.ts'
 import { call } from '../calls.ts'
@@ -50,6 +51,7 @@ export async function watchTasks(
         if (task.last?.isOk) tell([`Done: ${taskName(task)}: ${task.last.text}`])
         else io.note(`Failed: ${taskName(task)}: ${task.last?.text ?? 'it has not run'}`)
       }
+      for (const task of followed.tasks) if (!task.last?.isOk) io.note(retryLine(task))
       if (followed.text !== null) io.note(`Not done: ${followed.text}; ${howFar}`)
       return followed
     }
@@ -68,6 +70,15 @@ export async function watchTasks(
     io.exitCode =
       EXIT_CODES[followed.result === 'done' && proof?.result === 'failed' ? 'failed' : followed.result]
   })
+}
+
+function retryLine(task: BackupTaskStatus): string {
+  const { next, obstacle, lastOk } = task
+  const retry =
+    next === null
+      ? 'has no schedule, so repeat this command to try again'
+      : `is tried again by itself at ${localTime(next)}${obstacle === null ? '' : ` or later, as ${obstacle}`}`
+  return `The ${taskName(task)} ${retry}.${lastOk ? ` It last succeeded at ${localTime(lastOk.at)}.` : ''}`
 }
 
 function isUnproved({ standing }: BackupTaskStatus): boolean {

@@ -119,12 +119,15 @@ function taskFinding(
       : `the last good one was ${lasting(Math.max(0, nowMs - lastOk.startedMs))} ago`
   const about = { node: null, subject: `${name}:${key}` }
   const why = obstacle === null ? '' : ` (it cannot run now: ${obstacle})`
+  const retry = queue.running?.tasks.includes(key) ? ' (the next attempt is under way)' : ''
+  // Without its time, a cause such as "n2 is away" would read as the present state.
+  const when = last?.isInterrupted ? `${lasting(Math.max(0, nowMs - last.endedMs))} ago: ` : ''
   if (last?.isOk === false)
     return finding(codes.failed, {
       ...about,
       ...explained(
-        `${what} has failed${why}, and ${good}`,
-        withAddress({ address: target.address, text: last.text }),
+        `${what} has failed${why || retry}, and ${good}`,
+        when + withAddress({ address: target.address, text: last.text }),
       ),
     })
   if (lateMs === null) return null

@@ -104,6 +104,7 @@ t.test('one failed target fails the command, and each result is printed', async 
   const { cli, finish } = await backupSite(t, ['n2', 'n3'])
   const [ended] = await Promise.all([cli('backup shop'), finish('n3')])
   t.match(ended, { code: 1, out: /Done: backup to n2/, err: /Failed: backup to n3: it is full/ })
+  t.match(ended.err, /The backup to n3 is tried again by itself at \d/)
 })
 
 t.test('following sits out a silent agent and an obstacle', async (t) => {

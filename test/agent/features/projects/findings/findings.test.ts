@@ -428,6 +428,12 @@ t.test('failed, overdue and unverified backups, and those beside their data', as
     { code: 'project-backup-failed', node: null, detail: `sftp:ann@n9:/b: ${WORDS}`, remedy: /backup shop`/ },
   ])
   t.notMatch(JSON.stringify(shownTo({ findings: failed, hidden: [] }, () => false)), /sesame|n9/)
+  const cut = withRunEnded(
+    begun('backup', 1e12),
+    () => ({ isOk: false, isInterrupted: true, text: WORDS }),
+    1e12,
+  )
+  t.match(JSON.stringify(found(begun('backup', 1e12, cut))), /the next attempt is under way.* ago: sftp/)
   t.match(found(ran('verify', false, good)), [{ code: 'project-backup-unverified' }])
   t.match(found(ran('backup', false), policyOf({}, '_cluster')), [{ code: 'cluster-backup-failed' }])
   t.same(found(ran('backup', false), policyOf({}, 'removed')), [])
