@@ -88,7 +88,7 @@ async function replace(site: ProjectSite): Promise<void> {
 /** Makes the edit that a step describes in the file of `folder`, or types its command. Returns what that prints. */
 async function typeStep(site: ProjectSite, step: string, folder = '.'): Promise<string> {
   const [, verb, text = '', line] =
-    /(write|add|delete) `([^`]+)` .*in the file \(compose.yaml:(\d+)\)$/.exec(step) ?? []
+    /(write|add|delete) `([^`]+)` .*in the file \(compose.yaml:(\d+)\)/.exec(step) ?? []
   const edit = {
     write: `${line}s/[^ ].*/${text}/`,
     add: `/backup:/s/$/\\n      - ${text}/`,

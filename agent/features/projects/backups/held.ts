@@ -55,13 +55,17 @@ export function heldOf(
       !records.tasks.some(
         (task) => keys.includes(task.key) && standingOf(task, records, cluster)?.state === 'unreadable',
       )
-    return { address, isHeld: hosts.some((node) => nodes.has(node)), isReadable }
+    return { address, isHeld: hosts.some((node) => nodes.has(node)), isReadable, isUsed: writers.length > 0 }
   })
   const addresses = targets.flatMap(({ address, isHeld }) => (isHeld ? address : []))
   const others = targets.flatMap(({ address, isHeld, isReadable }) => (!isHeld && isReadable ? address : []))
+  // The target may still hold the backups of an earlier cluster.
+  const doubt = targets.some(({ isHeld, isUsed }) => isHeld && isUsed)
+    ? ''
+    : '; no backup to that target has succeeded yet'
   return addresses.length === 0
     ? null
-    : { name: policy.name, addresses, others, text: textOf(policy, addresses, others) }
+    : { name: policy.name, addresses, others, text: textOf(policy, addresses, others) + doubt }
 }
 
 function textOf({ name }: BackupPolicy, addresses: readonly string[], others: readonly string[]): string {

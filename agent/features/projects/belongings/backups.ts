@@ -34,8 +34,9 @@ function stepsFor({ name, addresses, others }: HeldBackups, replacement: Replace
   const advised = (change: TargetChange): readonly string[] => {
     const { text, command, isDeploy } = backupAdvice(name, change, cluster)
     const main = cluster.projects.find((each) => each.name === name)
+    const keys = 'avoid' in change ? ', with the other keys of the old target, such as `at` and `keep`' : ''
     return isDeploy && main
-      ? [text, deployStep('deploy it', main, [], replacement)]
+      ? [text + keys, deployStep('deploy it', main, [], replacement)]
       : [`${text}: \`${command}\``]
   }
   const targets = addresses.map(parseTarget)

@@ -188,7 +188,7 @@ t.test('the host of a target holds the backups, and its absence counts at once',
   await check()
   policy.targets.push({ ...policy.targets[0], id: 'u', address: 'n2' })
   t.match(held('n3'), [{ text: 'the only backups of "shop", in the target n3' }])
-  t.match(held('n2'), [{ text: /others are in n3/ }])
+  t.match(held('n2'), [{ text: /others are in n3; no backup to that target has succeeded yet/ }])
   t.same(held('n1'), [])
   model.set('n3', 'off').pass(30)
   t.has([standing(), dueIn('check')], [{ state: 'unreadable' }, 0])
