@@ -47,7 +47,7 @@ clusterTest('a subscriber hears of each fault within two seconds', { nodes: 3 },
   await causes('no-quorum', () => leader.kill())
   t.match(await runCli(watched, ['status']), {
     code: 1,
-    out: /1 of 3 voters answer.*\nstatus: (1 application down, )?1 failed\n$/s,
+    out: /1 of 3 voters answer.*\nstatus: 1 application down, 1 failed\n$/s,
   })
   t.equal((await watched.ask('/api/v1/findings?probe=perhaps')).status, 400)
 })

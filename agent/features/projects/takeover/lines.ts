@@ -16,7 +16,7 @@ export function copyLines(
   return [
     ageMs == null
       ? `${to} does not say how old its copy is.`
-      : `The copy on ${to} is ${lasting(ageMs)} old. That includes any time for which ${from} has been off, and has written nothing.`,
+      : `The copy on ${to} is ${lasting(ageMs)} old. That includes any time for which ${from} has been off.`,
     ...(reason ? [`The start will probably fail: ${reason}.`] : []),
     `${address} starts on ${to} without the writes that ${from} has accepted since. Those are kept aside on ${from}, and never merged.`,
   ]

@@ -77,7 +77,7 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       throw refusal(`the copy on ${node} is ${age} old`)
     return offering(
       attempt,
-      `it has taken over from ${move.from} with a copy that was ${age} old, counting the downtime, in which nothing was written`,
+      `it has taken over from ${move.from} with a copy that was ${age} old, counting any time for which ${move.from} was off`,
       copy.name,
     )
   }
