@@ -7,7 +7,7 @@ import { PROJECT_LEASES } from '../../../providers/guard/fence.ts'
 import type { FeatureViews } from '../../contract/views.ts'
 import type { ServingHosts } from './moved.ts'
 import { obstacles, VOTERS_MIN } from './obstacles.ts'
-import { countServices, onlyCopies, type ServiceCount, worseServices } from './own-services.ts'
+import { countServices, isDecision, onlyCopies, type ServiceCount, worseServices } from './own-services.ts'
 
 interface ConditionsCollaborators {
   readonly client: Pick<ConsensusClient, 'status' | 'report'>
@@ -102,7 +102,7 @@ export class RebootConditions {
 
   /**
    * Names of the services that keep their traffic during a drain, because no host that stays serves them. A copy that is critical now
-   * is included, since it may recover during the drain.
+   * is included, since it may recover during the drain, unless an operator has taken its traffic away.
    */
   exemptServices(): readonly string[] {
     const { catalog, client, membership } = this.#with
@@ -114,7 +114,14 @@ export class RebootConditions {
     ]
     const keepsServing = ({ status, node }: CatalogInstance): boolean =>
       status !== 'critical' && !leaving.some(({ name }) => name === node.record.name)
-    const own = new Set(catalog.instancesOn(self.name).map(({ service }) => service.name))
+    const isWanted = ({ checks }: CatalogInstance): boolean =>
+      !checks.some((check) => isDecision(check) && check.status === 'critical')
+    const own = new Set(
+      catalog
+        .instancesOn(self.name)
+        .filter(isWanted)
+        .map(({ service }) => service.name),
+    )
     return [...own].filter((name) => !catalog.instances(name).some(keepsServing))
   }
 
