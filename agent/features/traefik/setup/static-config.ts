@@ -18,6 +18,11 @@ export const METRICS_URL = `http://127.0.0.1:${PING_PORT}/metrics`
 export const ACCEPT_SECONDS = 5
 /** Then requests in flight get this long. */
 const FINISH_SECONDS = 10
+/**
+ * `readTimeout` covers a request with its whole body, so Traefik's default of 60 s cuts uploads. It also is the only limit for a
+ * client that never completes its request, and so must not be 0. `idleTimeout` applies between two requests.
+ */
+const RESPONDING_TIMEOUTS = { readTimeout: '1h', idleTimeout: '3m' }
 /** Traefik's four default bounds would hide a canary that is ten times slower. They are among these, so that both kinds can be summed. */
 const BUCKET_SECONDS = [0.05, 0.1, 0.175, 0.3, 0.5, 0.75, 1.2, 2, 3, 5, 10]
 
@@ -54,6 +59,7 @@ export function staticConfig(access: AgentAccess): Record<string, unknown> {
   const { origin, secret, certificatesSecret, caFile, isInBridge, release } = access
   const transport = () => ({
     lifeCycle: { requestAcceptGraceTimeout: `${ACCEPT_SECONDS}s`, graceTimeOut: `${FINISH_SECONDS}s` },
+    respondingTimeouts: { ...RESPONDING_TIMEOUTS },
   })
   return {
     global: { checkNewVersion: false, sendAnonymousUsage: false },

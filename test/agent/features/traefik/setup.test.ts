@@ -31,6 +31,14 @@ certificatesResolvers: { le: { acme: { storage: /data/acme.json } } }`
   t.strictSame(folder.warnings(), [])
 })
 
+t.test('an upload may take an hour or what custom.yml says, and an idle connection ends', async (t) => {
+  const custom = 'entryPoints: { web: { transport: { respondingTimeouts: { readTimeout: 6h } } } }'
+  const folder = await TraefikFolder.read(t.testdir({ 'custom.yml': custom }))
+  const { web, websecure } = parse(folder.render(access)).entryPoints
+  t.strictSame(websecure.transport.respondingTimeouts, { readTimeout: '1h', idleTimeout: '3m' })
+  t.strictSame(web.transport.respondingTimeouts, { readTimeout: '6h', idleTimeout: '3m' })
+})
+
 t.test('a change by hand is not overwritten, unless it is a secret', async (t) => {
   const path = t.testdir()
   const text = (await TraefikFolder.read(path)).render(access)
