@@ -83,7 +83,7 @@ export class Starts {
     return {
       ...translation,
       status: 'critical',
-      output: `starting: nothing listens on port ${main.name} yet`,
+      output: `starting: nothing listens on port ${main.name} yet, or only on 127.0.0.1 in the container`,
     }
   }
 

@@ -9,7 +9,7 @@ import { FakeTimers } from '../../../fake-timers.ts'
 import { container, type InspectionParts, OPTIONS } from '../fixtures.ts'
 
 const WEB: InspectionParts = { ports: { '80/tcp': ['0.0.0.0:8080'] }, labels: { 'traefik.enable': 'true' } }
-const HELD = 'critical: starting: nothing listens on port 80/tcp yet'
+const HELD = 'critical: starting: nothing listens on port 80/tcp yet, or only on 127.0.0.1 in the container'
 const PASSING = 'passing: running; it has no HEALTHCHECK'
 
 /** @param before the containers of the first scan */

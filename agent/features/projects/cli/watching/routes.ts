@@ -5,6 +5,9 @@ import type { ProjectDetail, RouteAnswers } from '../../api/answers.ts'
 import { pathOf } from '../calls.ts'
 import type { ChangeVerdict } from './goals.ts'
 
+/** Many development servers listen on loopback by default, and their logs then look sound. */
+const LOOPBACK = 'Also check that the program listens on 0.0.0.0 in its container, not only on 127.0.0.1'
+
 /** How often and how long a route that fails is tried, in milliseconds. */
 export interface RouteTimeouts {
   readonly pollMs: number
@@ -40,7 +43,7 @@ export async function withRoutesTried(
         project.history.length > 1 ? `, and \`constellation projects rollback ${name}\` goes back` : ''
       return {
         result: 'failed',
-        text: `${verdict.text}, but ${text}; \`constellation projects logs ${name}\` may say why${back}`,
+        text: `${verdict.text}, but ${text}; \`constellation projects logs ${name}\` may say why${back}. ${LOOPBACK}`,
       }
     }
     if (text !== told && !signal.aborted) tell([`${text}; trying again`])

@@ -115,6 +115,7 @@ t.test('a change is done only when its routes answer', async (t) => {
     result: 'failed',
     text: /^version 2 runs, but http:..shop. answers 504 through the Traefik of n1; .*projects rollback shop/,
   })
+  t.match((await after([routes('answers 502')], 20)).text, /0\.0\.0\.0 .*not only on 127\.0\.0\.1/)
   t.match(await after([routes('answers 502'), new Reply(0), routes(null)]), { result: 'done', text: /runs$/ })
   t.equal((await after([{ routes: [] }])).result, 'done', 'no host has a Traefik')
   t.equal((await after([new Reply(404)])).result, 'done', 'the agent is of 0.2.0')
