@@ -5,7 +5,7 @@ import { inTurns, type Steps } from '../../runtime/steps.ts'
 
 export interface RequestCounts {
   requests: number
-  /** The answers with a status from 500 to 599. */
+  /** The answers with a status from 500 to 599, or with a gRPC status that stands for one. */
   errors: number
 }
 
@@ -38,6 +38,11 @@ const SAMPLE =
 const LABEL = /(?:^|,)(\w+)="((?:[^"\\]|\\.)*)"/g
 const LIMITS = { bytesMax: 32 * 2 ** 20, timeoutMs: 5000 }
 const STEP_LINES = 200
+/**
+ * DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE and DATA_LOSS. UNKNOWN (2) must not be among them: Traefik reports it
+ * whenever the status comes in an unannounced trailer, as that of a successful call does.
+ */
+const GRPC_ERRORS = new Set(['4', '12', '13', '14', '15'])
 
 /** Fetches the metrics at a URL. @throws HttpRequestError; Error if something else answers there */
 export async function readTraefikMetrics(url: string, signal: AbortSignal): Promise<TraefikMetrics> {
@@ -59,6 +64,7 @@ function* parse(text: string): Steps<TraefikMetrics> {
     if (!Number.isFinite(value) || value < 0) continue
     const pairs = labels.matchAll(LABEL).map(([, name = '', quoted = '']) => [name, quoted] as const)
     const { router = '', service = '', code = '', protocol, le } = Object.fromEntries(pairs)
+    const isError = protocol?.startsWith('grpc') ? GRPC_ERRORS.has(code) : /^5\d\d$/.test(code)
     const counts =
       metric === 'router_requests_total'
         ? // Without the copy, each name would keep the whole text in memory.
@@ -67,12 +73,12 @@ function* parse(text: string): Steps<TraefikMetrics> {
           )
         : services.getOrInsertComputed(service, () => ({ requests: 0, errors: 0, buckets: new Map() }))
     if (le !== undefined && 'buckets' in counts) {
-      if (code.startsWith('5') || protocol === 'websocket' || protocol === 'sse') continue
+      if (isError || protocol === 'websocket' || protocol === 'sse') continue
       const seconds = le === '+Inf' ? Number.POSITIVE_INFINITY : Number(le)
       counts.buckets.set(seconds, (counts.buckets.get(seconds) ?? 0) + value)
     } else {
       counts.requests += value
-      if (code.startsWith('5')) counts.errors += value
+      if (isError) counts.errors += value
     }
   }
   const startedMs = 1000 * Number(/^process_start_time_seconds (\S+)/m.exec(text)?.[1]) || 0

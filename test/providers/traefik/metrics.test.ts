@@ -54,3 +54,24 @@ t.test(
     await t.rejects(read('/ping'), /no metrics of Traefik/)
   },
 )
+
+t.test('a gRPC call has failed if its status blames the server', async (t) => {
+  const lines = ['grpc', 'grpc-web'].flatMap((protocol) =>
+    Array.from(
+      { length: 17 },
+      (_, code) => `code="${code}",protocol="${protocol}",service="${code}"`,
+    ).flatMap((labels) => [
+      `traefik_service_requests_total{${labels}} 1`,
+      `traefik_service_request_duration_seconds_bucket{${labels},le="+Inf"} 1`,
+    ]),
+  )
+  const server = createServer((_, response) => response.end(lines.join('\n')))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => void server.close())
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const { services } = await readTraefikMetrics(url, new AbortController().signal)
+  t.strictSame(
+    [...services].filter(([, { errors }]) => errors > 0),
+    ['4', '12', '13', '14', '15'].map((code) => [code, { requests: 2, errors: 2, buckets: new Map() }]),
+  )
+})
