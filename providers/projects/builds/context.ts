@@ -4,12 +4,14 @@ import { lstat, readlink } from 'node:fs/promises'
 import { posix, sep } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import dockerignore from '@balena/dockerignore'
+import { decodeText } from '../../../runtime/encoding.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { join } from '../../../runtime/slash-path.ts'
 import { TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
 import { compareText } from '../../../runtime/text.ts'
 import { OWN_DISK, type ProjectDisk, refusal } from '../spec/collecting/disk.ts'
 import type { BuildDefinition } from './definitions.ts'
+import { type BuildSecret, patternsOfSecrets, readBuildSecrets } from './secrets.ts'
 
 /** The texts that steer a build. They may lie outside its context. */
 export interface BuildFiles {
@@ -20,6 +22,7 @@ export interface BuildFiles {
 /** Reads what goes into builds, from a machine or from a revision. Each function throws ProjectError `PRJ_REFUSED` for wrong files. */
 export interface BuildContexts {
   filesOf(definition: BuildDefinition): Promise<BuildFiles>
+  secretsOf(definition: BuildDefinition): Promise<readonly BuildSecret[]>
   /** Returns the `source` of the image, which changes whenever the build would get other input. */
   hashOf(definition: BuildDefinition): Promise<string>
   /** Yields the context as a tar file, without the ignored files. */
@@ -33,29 +36,77 @@ export const TYPE = { file: '0', link: '2', folder: '5', longName: 'L', longTarg
 const PATHS_PER_TURN = 256
 const TEXT_BYTES_MAX = 256 * 1024
 
+/** The texts of a build, and how they relate to the files on the disk. */
+interface FoundFiles {
+  readonly files: BuildFiles
+  readonly dockerfile: BuildDefinition['dockerfile']
+  /** Docker would read something else from the disk, because a file is UTF-16 or the context holds a secret. */
+  readonly isRewritten: boolean
+}
+
 /** Reads the Dockerfile, and its own ignore file or else that of the context. @throws ProjectError `PRJ_REFUSED` */
-export async function buildFilesOf(
-  { where, context, dockerfile }: BuildDefinition,
+export async function findBuildFiles(
+  definition: BuildDefinition,
   disk: ProjectDisk = OWN_DISK,
-): Promise<BuildFiles> {
+): Promise<FoundFiles> {
+  const { where, context } = definition
+  let hasUtf16 = false
   const read = async (path: string): Promise<string | undefined> => {
     const entry = disk.stat(path, where)
     if (entry === null) return undefined
     if (entry.bytes > TEXT_BYTES_MAX) throw refusal(where, `"${path}" has more than 256 KiB`, 'shorten it')
-    return (await disk.read(path, where)).toString().replace(/^\ufeff/, '')
+    const bytes = await disk.read(path, where)
+    // Docker accepts comments in any code page, so only a file with the zeros of UTF-16 is decoded strictly.
+    if (!bytes.includes(0)) return bytes.toString().replace(/^\ufeff/, '')
+    hasUtf16 = true
+    try {
+      return decodeText(bytes)
+    } catch (error) {
+      throw refusal(where, `"${path}": ${messageOf(error)}`, '')
+    }
   }
   if (disk.stat(context, where)?.kind !== 'folder')
     throw refusal(where, `there is no folder "${context}"`, 'correct the context of the build')
-  const general = (await read(join(context, '.dockerignore'))) ?? ''
-  if ('text' in dockerfile) return { dockerfile: dockerfile.text, dockerignore: general }
-  const text = await read(dockerfile.path)
-  if (text === undefined)
+  const dockerfile = dockerfileOf(definition, disk)
+  const text = 'text' in dockerfile ? dockerfile.text : await read(dockerfile.path)
+  const own = 'path' in dockerfile ? await read(`${dockerfile.path}.dockerignore`) : undefined
+  const patterns = own ?? (await read(join(context, '.dockerignore'))) ?? ''
+  const ofSecrets = patternsOfSecrets(definition, disk)
+  return {
+    files: { dockerfile: text ?? '', dockerignore: [patterns, ...ofSecrets].join('\n') },
+    dockerfile,
+    isRewritten: hasUtf16 || ofSecrets.length > 0,
+  }
+}
+
+/** Returns only the texts of `findBuildFiles`. */
+export async function buildFilesOf(
+  definition: BuildDefinition,
+  disk: ProjectDisk = OWN_DISK,
+): Promise<BuildFiles> {
+  return (await findBuildFiles(definition, disk)).files
+}
+
+/** As for Docker, `dockerfile` stands in for a missing `Dockerfile`. */
+function dockerfileOf(
+  { where, dockerfile }: BuildDefinition,
+  disk: ProjectDisk,
+): BuildDefinition['dockerfile'] {
+  if ('text' in dockerfile) return dockerfile
+  const spellings = [dockerfile.path, dockerfile.path.replace(/\/Dockerfile$/, '/dockerfile')]
+  const path = spellings.find((each) => disk.stat(each, where) !== null)
+  if (path === undefined)
     throw refusal(where, `there is no "${dockerfile.path}"`, 'create it, or name another with "dockerfile:"')
-  return { dockerfile: text, dockerignore: (await read(`${dockerfile.path}.dockerignore`)) ?? general }
+  return { path }
 }
 
 /** Reads the contexts on the caller's machine. */
-export const OWN_CONTEXTS: BuildContexts = { filesOf: buildFilesOf, hashOf: sourceHashOf, archiveOf }
+export const OWN_CONTEXTS: BuildContexts = {
+  filesOf: buildFilesOf,
+  secretsOf: (definition) => readBuildSecrets(definition, OWN_DISK),
+  hashOf: sourceHashOf,
+  archiveOf,
+}
 
 /** Hashes everything on this machine that goes into a build. Times and owners do not count. @throws as `archiveOf` */
 export async function sourceHashOf(definition: BuildDefinition): Promise<string> {
@@ -70,7 +121,9 @@ export async function hashOfBuild(
   context: AsyncIterable<Uint8Array | string>,
 ): Promise<string> {
   const { pull: _, noCache: __, ...flags } = definition.flags
-  const hash = createHash('sha256').update(JSON.stringify([files, flags]))
+  // The hash is stored and shown, so the values of secrets stay out of it. Docker's cache ignores them too.
+  const ids = definition.secretMounts.map(({ id }) => id)
+  const hash = createHash('sha256').update(JSON.stringify([files, flags, ...ids]))
   for await (const chunk of context) hash.update(chunk)
   return hash.digest('hex')
 }

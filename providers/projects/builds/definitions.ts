@@ -11,6 +11,7 @@ import { quoted } from '../spec/remark.ts'
 import { Shipped } from '../spec/shipped.ts'
 import { isTrue } from '../spec/volumes.ts'
 import { type BuildInput, isArgumentName } from './docker-build.ts'
+import { secretMountsOf } from './secrets.ts'
 
 /** What the `build:` of a service asks for. */
 export interface BuildDefinition extends BuildInput {
@@ -27,6 +28,7 @@ const SUPPORTED = [
   'dockerfile',
   'dockerfile_inline',
   'args',
+  'secrets',
   'target',
   'labels',
   'network',
@@ -109,6 +111,7 @@ function definitionOf(build: Tree, folder: string, { project }: LoadedProject): 
       pull: isTrue(fieldOf(build, 'pull')),
       noCache: isTrue(fieldOf(build, 'no_cache')),
     },
+    secretMounts: secretMountsOf(build, folder, project),
     platforms: itemsOf(fieldOf(build, 'platforms')).map((each) => scalarText(each).split('/', 2).join('/')),
     secrets: args.flatMap(({ value, isSecret }) => (isSecret ? value : [])),
   }

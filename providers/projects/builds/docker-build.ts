@@ -1,3 +1,4 @@
+import { ProjectError } from '../model/errors.ts'
 import { isReserved } from '../spec/environment.ts'
 import { type ProgramCall, programOutput, programText } from './program.ts'
 
@@ -12,20 +13,35 @@ export interface BuildFlags {
   readonly noCache: boolean
 }
 
+/** A secret that a Dockerfile can mount by its id. It is a file, or the value of a variable. */
+export type SecretMount = { readonly id: string } & (
+  | { readonly path: string }
+  | { readonly variable: string; readonly value: string }
+)
+
 /** What Docker builds. The paths are absolute. */
 export interface BuildInput {
   readonly context: string
   readonly dockerfile: { readonly path: string } | { readonly text: string }
   readonly flags: BuildFlags
+  readonly secretMounts: readonly SecretMount[]
 }
 
 interface DockerBuild extends BuildInput {
   readonly tag: string
   readonly platform: string
+  /** Is called before the legacy builder is used, which reads only the `.dockerignore` in the context. It may throw. */
+  readonly beforeLegacy: () => Promise<void>
 }
 
-const WITHOUT_BUILDKIT =
-  'warning: this Docker has no BuildKit, so its legacy builder is used; install the package docker-buildx or docker-buildx-plugin\n'
+const INSTALL_BUILDKIT = 'install the package docker-buildx or docker-buildx-plugin'
+const WITHOUT_BUILDKIT = `warning: this Docker has no BuildKit, so its legacy builder is used; ${INSTALL_BUILDKIT}\n`
+const SECRET_VARIABLE = 'CONSTELLATION_BUILD_SECRET_'
+
+/** Whether a text can stand in `--secret` without adding a field to that option. */
+export function isSecretId(id: string): boolean {
+  return /^[\w./-]+$/.test(id)
+}
 
 /** Whether a build argument can be put into the environment of Docker's client without steering that. */
 export function isArgumentName(name: string): boolean {
@@ -34,7 +50,7 @@ export function isArgumentName(name: string): boolean {
 
 /** Builds an image with the program `docker`, and yields what that prints. @throws as `programOutput` */
 export async function* dockerBuild(
-  { context, dockerfile, flags, tag, platform }: DockerBuild,
+  { context, dockerfile, flags, secretMounts, tag, platform, beforeLegacy }: DockerBuild,
   call: ProgramCall,
 ): AsyncGenerator<Buffer> {
   // Up to 20.10 the client has BuildKit in it. Later ones need the plugin buildx, and fail here without it.
@@ -44,7 +60,12 @@ export async function* dockerBuild(
   }).catch(() => '')
   const hasBuildKit = help.includes('--progress')
   call.signal.throwIfAborted()
-  if (!hasBuildKit) yield Buffer.from(WITHOUT_BUILDKIT)
+  if (!hasBuildKit) {
+    if (secretMounts.length > 0)
+      throw new ProjectError('PRJ_FAILED', `build.secrets needs BuildKit; ${INSTALL_BUILDKIT}`)
+    yield Buffer.from(WITHOUT_BUILDKIT)
+    await beforeLegacy()
+  }
   const args = [
     ...[
       'build',
@@ -61,11 +82,22 @@ export async function* dockerBuild(
     ...flags.labels.map((label) => `--label=${label}`),
     // Every user can read the arguments of a process, so the values go into its environment.
     ...Object.keys(flags.args).map((name) => `--build-arg=${name}`),
+    // Docker reads this option as a line of CSV.
+    ...secretMounts.map((mount, index) =>
+      'path' in mount
+        ? `--secret=id=${mount.id},"src=${mount.path.replaceAll('"', '""')}"`
+        : `--secret=id=${mount.id},env=${SECRET_VARIABLE}${index}`,
+    ),
     context,
   ].flatMap((each) => each || [])
   const env = {
     ...call.env,
     ...flags.args,
+    ...Object.fromEntries(
+      secretMounts.flatMap((mount, index) =>
+        'value' in mount ? [[SECRET_VARIABLE + index, mount.value] as const] : [],
+      ),
+    ),
     DOCKER_BUILDKIT: hasBuildKit ? '1' : '0',
     BUILDX_NO_DEFAULT_ATTESTATIONS: '1',
   }

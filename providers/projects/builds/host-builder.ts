@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto'
-import { chmod, mkdir, rm, statfs, writeFile } from 'node:fs/promises'
+import { chmod, lstat, mkdir, rm, statfs, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Timers } from '../../../runtime/clock.ts'
 import { pathOfAgent } from '../../../runtime/program.ts'
 import { Semaphore } from '../../../runtime/semaphore.ts'
+import { PROXY_VARIABLES } from '../../sources/origins/git/login.ts'
 import type { EngineImages } from '../images/engine-images.ts'
 import { loadLayers, sharedLayers } from '../images/layers.ts'
 import { dockerConfigOf } from '../images/logins.ts'
@@ -11,12 +12,18 @@ import { ProjectError } from '../model/errors.ts'
 import { builtTag } from '../model/image-names.ts'
 import type { RegistryLogin } from '../model/version.ts'
 import type { BuildFiles } from './context.ts'
-import { type BuildFlags, dockerBuild, isArgumentName } from './docker-build.ts'
+import { type BuildFlags, dockerBuild, isArgumentName, isSecretId, type SecretMount } from './docker-build.ts'
 import { programText } from './program.ts'
+import type { BuildSecret } from './secrets.ts'
 
 /** An image that a host is to build from a context, or to take from the caller's Docker. */
 export type BuildOrder = { readonly image: string } & (
-  | (BuildFiles & { readonly flags: BuildFlags; readonly logins: readonly RegistryLogin[] })
+  | (BuildFiles & {
+      readonly flags: BuildFlags
+      readonly logins: readonly RegistryLogin[]
+      /** Absent if there are none, because a host of 0.7.0 refuses the field. */
+      readonly secrets?: readonly BuildSecret[]
+    })
   /** As in `LocalImage`. With none, the host asks for the whole image. */
   | { readonly layers: readonly string[] }
 )
@@ -38,7 +45,7 @@ export interface BuildCaller {
 interface HostBuilderOptions {
   /** For the context. It is the same for all builds, because BuildKit keeps a copy for each path. */
   readonly folder: string
-  /** For the logins, so it should be in memory. */
+  /** For the logins and secrets, so it should be in memory. */
   readonly configFolder: string
   /** As `DOCKER_HOST`. */
   readonly dockerHost: string
@@ -108,7 +115,7 @@ export class HostBuilder {
   }
 
   async #build(
-    { dockerfile, dockerignore, flags, logins }: Extract<BuildOrder, BuildFiles>,
+    { dockerfile, dockerignore, flags, logins, secrets = [] }: Extract<BuildOrder, BuildFiles>,
     { tag, platform }: { readonly tag: string; readonly platform: string },
     { accept, show, signal }: BuildCaller,
   ): Promise<void> {
@@ -123,7 +130,10 @@ export class HostBuilder {
     await writeFile(path, dockerfile)
     await writeFile(`${path}.dockerignore`, `${dockerignore}\n`)
     await writeFile(join(configFolder, 'config.json'), dockerConfigOf(logins), { mode: 0o600 })
+    const secretMounts = await this.#writeSecrets(secrets)
     const env = {
+      // BuildKit's client fetches the tokens of registries itself.
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => PROXY_VARIABLES.includes(name))),
       PATH: pathOfAgent(),
       HOME: configFolder,
       DOCKER_CONFIG: configFolder,
@@ -135,14 +145,41 @@ export class HostBuilder {
     const input = upTo(accept({ tag, sharedLayers: 0 }), Math.min(CONTEXT_BYTES_MAX, (bavail * bsize) / 4))
     // The files get the present time, since BuildKit takes one with the same size and time for unchanged.
     await programText('tar', ['-x', '-p', '-m', '-o', '-f', '-', '-C', context], { ...call, input })
-    for await (const output of dockerBuild({ context, dockerfile: { path }, flags, tag, platform }, call))
-      await show(output)
+    const beforeLegacy = (): Promise<void> => rewriteIgnoreFile(context, dockerignore)
+    const build = { context, dockerfile: { path }, flags, secretMounts, tag, platform, beforeLegacy }
+    for await (const output of dockerBuild(build, call)) await show(output)
+  }
+
+  async #writeSecrets(secrets: readonly BuildSecret[]): Promise<SecretMount[]> {
+    const folder = join(this.#options.configFolder, 'secrets')
+    await mkdir(folder, { mode: 0o700 })
+    const mounts: SecretMount[] = []
+    for (const { id, base64 } of secrets) {
+      if (!isSecretId(id)) throw new ProjectError('PRJ_REFUSED', 'a secret cannot be passed to Docker')
+      const path = join(folder, String(mounts.length))
+      await writeFile(path, Buffer.from(base64, 'base64'), { mode: 0o600 })
+      mounts.push({ id, path })
+    }
+    return mounts
   }
 
   async #clear(): Promise<void> {
     await rm(join(this.#options.configFolder, 'config.json'), { force: true })
+    await rm(join(this.#options.configFolder, 'secrets'), { recursive: true, force: true })
     await rm(this.#options.folder, { recursive: true, force: true })
   }
+}
+
+/**
+ * The legacy builder adds the Dockerfile to the context under a random name, and appends that name to `.dockerignore`. Unless that
+ * file is UTF-8 and ends with a line break, the copy stays in the image.
+ */
+async function rewriteIgnoreFile(context: string, patterns: string): Promise<void> {
+  const path = join(context, '.dockerignore')
+  const isThere = (await lstat(path).catch(() => null)) !== null
+  // It may be a link to a file of this host.
+  await rm(path, { force: true })
+  await writeFile(path, isThere ? patterns.replace(/\n?$/, '\n') : '.dockerignore\n')
 }
 
 async function* upTo(context: AsyncIterable<Buffer>, bytesMax: number): AsyncGenerator<Buffer> {

@@ -1,8 +1,13 @@
 import { randomBytes } from 'node:crypto'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { parseJson } from '../../../runtime/json.ts'
 import type { SavedImage } from '../images/layers.ts'
 import { readImage } from '../images/local-image.ts'
+import { ProjectError } from '../model/errors.ts'
 import { parseName } from '../model/image-names.ts'
+import { findBuildFiles } from './context.ts'
 import type { BuildDefinition } from './definitions.ts'
 import { dockerBuild } from './docker-build.ts'
 import { type ProgramCall, programOutput, programText } from './program.ts'
@@ -39,9 +44,34 @@ export async function buildLocally(
   const repository = `${PREFIX}${build.platform}/${parseName(name)?.path.split('/').at(-1)}`
   const earlier = await docker('images', '--format', '{{.Repository}}:{{.Tag}}', repository)
   const tag = `${repository}:${randomBytes(8).toString('hex')}`
-  for await (const output of dockerBuild({ ...build, tag }, call)) show(output)
+  for await (const output of buildFromDisk({ ...build, tag }, call)) show(output)
   // One that a container uses is tried again after the next build.
   if (earlier !== '') await docker('rmi', ...earlier.split(/\s+/)).catch(() => {})
   const { layers } = readImage(parseJson(await docker('image', 'inspect', '--format', '{{json .}}', tag)))
   return { layers, save: async () => programOutput('docker', ['save', tag], call) }
+}
+
+/** Where Docker would misread the user's files, it gets a copy of the Dockerfile with an ignore file beside it. */
+async function* buildFromDisk(
+  build: BuildDefinition & { readonly platform: string; readonly tag: string },
+  call: ProgramCall,
+): AsyncGenerator<Buffer> {
+  const { files, dockerfile, isRewritten } = await findBuildFiles(build)
+  const beforeLegacy = async (): Promise<void> => {
+    if (isRewritten)
+      throw new ProjectError(
+        'PRJ_FAILED',
+        'the legacy builder cannot read UTF-16; save the Dockerfile and .dockerignore as UTF-8, or give --build-on a host',
+      )
+  }
+  if (!isRewritten) return yield* dockerBuild({ ...build, dockerfile, beforeLegacy }, call)
+  const folder = await mkdtemp(join(tmpdir(), 'constellation-build-'))
+  try {
+    const path = join(folder, 'Dockerfile')
+    await writeFile(path, files.dockerfile)
+    await writeFile(`${path}.dockerignore`, `${files.dockerignore}\n`)
+    yield* dockerBuild({ ...build, dockerfile: { path }, beforeLegacy }, call)
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
 }

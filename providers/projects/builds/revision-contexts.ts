@@ -14,6 +14,7 @@ import {
   TYPE,
 } from './context.ts'
 import type { BuildDefinition } from './definitions.ts'
+import { readBuildSecrets } from './secrets.ts'
 
 /**
  * Reads the contexts in a revision of a source. All paths are looked up in its manifest, so none can lead to a file of a host.
@@ -33,6 +34,7 @@ export function revisionContexts(disk: RevisionDisk): BuildContexts {
   }
   return {
     filesOf,
+    secretsOf: (definition) => readBuildSecrets(definition, disk),
     async hashOf(definition) {
       const files = await filesOf(definition)
       return hashOfBuild(definition, files, linesOf(entriesOf(disk, definition, files)))

@@ -45,7 +45,7 @@ export function setUpOwnBuilds(
     return builder.make(...order)
   }
   host.run('the builds of projects', {
-    // An agent that was killed has left a context and logins behind.
+    // An agent that was killed has left a context, logins and secrets behind.
     start: async () => {
       await Promise.allSettled(
         [options.folder, options.configFolder].map((each) => rm(each, { recursive: true, force: true })),

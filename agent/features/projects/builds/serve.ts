@@ -45,6 +45,7 @@ const Order = Type.Union([
         exactly,
       ),
       logins: Logins,
+      secrets: Type.Optional(Type.Array(Type.Object({ id: Text, base64: Text }, exactly))),
     },
     exactly,
   ),

@@ -2,6 +2,7 @@ import { addAbortSignal } from 'node:stream'
 import { baseImagesOf } from '../../../../providers/projects/builds/base-images.ts'
 import type { BuildContexts } from '../../../../providers/projects/builds/context.ts'
 import type { PlannedBuild } from '../../../../providers/projects/builds/project-builds.ts'
+import { textsToHide } from '../../../../providers/projects/builds/secrets.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { parseName } from '../../../../providers/projects/model/image-names.ts'
 import type { RegistryLogin } from '../../../../providers/projects/model/version.ts'
@@ -41,12 +42,13 @@ export async function buildUnwatched(
   signal: AbortSignal,
 ): Promise<string> {
   const { project, image, node, definition, contexts } = build
-  const { flags, secrets, where } = definition
+  const { flags, where } = definition
+  const secrets = await contexts.secretsOf(definition)
   const files = await contexts.filesOf(definition)
   const registries = baseImagesOf(files.dockerfile, flags.args).map((base) => parseName(base)?.registry)
   const logins = build.logins.filter(({ registry }) => registries.includes(registry))
   const lines: string[] = []
-  const output = new BuildOutput(secrets, (line) => {
+  const output = new BuildOutput([...definition.secrets, ...textsToHide(secrets)], (line) => {
     if (lines.push(shorten(line.trim(), LINE_CHARS_MAX)) > LINES_KEPT) lines.shift()
   })
   const open: BuildTarget['open'] = async (outgoing, closed) => {
@@ -57,7 +59,7 @@ export async function buildUnwatched(
   try {
     return await orderImage(
       { node, open, signal, show: (bytes) => output.push(bytes) },
-      { image, ...files, flags, logins },
+      { image, ...files, flags, logins, ...(secrets.length > 0 && { secrets }) },
       () => ({ archive: contexts.archiveOf(definition, files) }),
     )
   } catch (error) {

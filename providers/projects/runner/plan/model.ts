@@ -123,6 +123,17 @@ export function modelText(model: Model): string {
   )
 }
 
+/** Names the variables behind the secrets and configs of containers. A version does not store one that only a build needs. */
+export function grantedVariables(model: Model): string[] {
+  return (['secrets', 'configs'] as const)
+    .flatMap((kind) =>
+      Object.values(model.services).flatMap((service) =>
+        (service[kind] ?? []).map(({ source }) => model[kind]?.[source]?.environment ?? ''),
+      ),
+    )
+    .filter((name) => /^\w+$/.test(name))
+}
+
 /** Marks the networks that span hosts: all that a split project defines, and the external ones that the cluster creates. */
 export function withSpanningNetworks(model: Model, { split, networks = [] }: ProjectShape): Model {
   const marked = Object.entries(model.networks ?? {}).map(([key, network]) => {

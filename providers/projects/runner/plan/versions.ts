@@ -13,7 +13,7 @@ import { isOutOfAddresses, outOfAddresses } from '../networks/subnets.ts'
 import type { CopyState, SavedState } from '../saved-state.ts'
 import type { Compose, ComposeCall } from './compose-program.ts'
 import { isolatedModel } from './isolated-model.ts'
-import { type Model, modelText, parseModel, withSpanningNetworks } from './model.ts'
+import { grantedVariables, type Model, modelText, parseModel, withSpanningNetworks } from './model.ts'
 import { planOf, type VersionPlan } from './plan.ts'
 import {
   reasonIn,
@@ -158,8 +158,7 @@ export class Versions {
    * them into an extension field.
    */
   async #variablesOf(model: Model, version: Version, bundle: Bundle, signal: AbortSignal) {
-    const files = [...Object.values(model.secrets ?? {}), ...Object.values(model.configs ?? {})]
-    const names = files.flatMap(({ environment = '' }) => (/^\w+$/.test(environment) ? [environment] : []))
+    const names = grantedVariables(model)
     if (names.length === 0) return {}
     const asked = {
       'x-constellation-values': Object.fromEntries(names.map((name) => [name, `\${${name}?}`])),

@@ -29,7 +29,9 @@ async function setUp(t: Test) {
     await setImmediate()
     return loopback(
       (socket) =>
-        void serveBuild(socket, async (_project, order, { accept }) => {
+        void serveBuild(socket, async (_project, order, { accept, show }) => {
+          for (const { base64 } of ('secrets' in order && order.secrets) || [])
+            await show(Buffer.from(`refused ${atob(base64).split('=')[1]}\n`))
           const sharedLayers = 'layers' in order && order.layers.length > 0 ? 1 : 0
           const archive = await buffer(accept({ tag: 'new', sharedLayers }))
           orders.push(`${node} ${archive.toString().match(/lower|upper|page-\d/g)}`)
@@ -120,6 +122,16 @@ t.test('nothing is built for a deploy that is refused, and nothing unbuilt is de
   write(folder, { 'compose.yaml': `${COMPOSE}  job: { build: { dockerfile_inline: FROM own } }` })
   t.match(await deploy('--build'), { code: 1, err: /cannot build on "own"/ })
   t.strictSame(orders, [])
+})
+
+t.test('the secret of a build reaches the host, and a part of it is hidden in the output', async (t) => {
+  const { deploy, folder } = await setUp(t)
+  write(folder, {
+    'compose.yaml':
+      'services: { web: { build: { context: app, secrets: [npm] } } }\nsecrets: { npm: { file: npmrc } }',
+    npmrc: '_authToken=open-sesame',
+  })
+  t.match(await deploy('--build'), { code: 0, err: /refused \*{3}\n/ })
 })
 
 t.test('a secret is hidden wherever the output is cut', async (t) => {

@@ -132,6 +132,20 @@ t.test('a failed build is told in one line without secrets, and is retried later
   t.equal(orders.length, 2, 'a revision that would be refused is not built')
 })
 
+t.test('a revision is built with the secrets of kept variables, but with no file of a host', async (t) => {
+  const { take, orders, record } = await setUp(t)
+  const withSecret = (secret: string): Tree => ({
+    'compose.yaml': `services: { web: { build: { context: app, secrets: [a] } } }\nsecrets: { a: { ${secret} } }`,
+    'app/page': 'fails',
+  })
+  await take(withSecret('environment: TOKEN'))
+  t.match(orders, [{ order: { secrets: [{ id: 'a', base64: btoa('sesame-42') }] } }])
+  t.match(record().follows?.taken?.refusals, [/; \*{3} is wrong$/])
+  await take(withSecret(`file: ${t.testdir({ token: 'x' })}/token`))
+  t.match(record().follows?.taken?.refusals, [/there is no file/])
+  t.equal(orders.length, 1)
+})
+
 t.test('a newer context or the end of following cancels a build', async (t) => {
   const { push, look, orders, root } = await setUp(t)
   for (const [at, cancel] of [() => push({}), () => root('DELETE /api/v1/projects/shop/source')].entries()) {

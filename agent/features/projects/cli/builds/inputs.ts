@@ -11,7 +11,7 @@ import { type Environment, offered } from '../../../../../providers/projects/spe
 export interface BuildInputs extends ProjectBuilds {
   /** The base images, whose logins are kept. */
   readonly bases: readonly string[]
-  /** The variables that give build arguments their values. */
+  /** The variables that give build arguments and secrets their values. */
   readonly variables: Readonly<Record<string, string>>
 }
 
@@ -27,10 +27,12 @@ export async function buildInputsOf(
   const bases: string[] = []
   const variables: Record<string, string> = {}
   for (const definition of definitions.values()) {
-    const { flags, secrets } = definition
+    const { flags, secrets, secretMounts } = definition
     bases.push(...baseImagesOf((await contexts.filesOf(definition)).dockerfile, flags.args))
     for (const [name, value] of Object.entries(flags.args))
       if (own[name] === value && secrets.includes(value)) variables[name] = value
+    for (const mount of secretMounts)
+      if ('value' in mount && own[mount.variable] === mount.value) variables[mount.variable] = mount.value
   }
   return { definitions, contexts, bases, variables }
 }

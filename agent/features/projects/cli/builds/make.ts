@@ -3,6 +3,7 @@ import type { BuildContexts } from '../../../../../providers/projects/builds/con
 import type { BuildAcceptance } from '../../../../../providers/projects/builds/host-builder.ts'
 import { buildLocally } from '../../../../../providers/projects/builds/local-docker.ts'
 import type { PlannedBuild } from '../../../../../providers/projects/builds/project-builds.ts'
+import { type BuildSecret, textsToHide } from '../../../../../providers/projects/builds/secrets.ts'
 import { packLayers } from '../../../../../providers/projects/images/layers.ts'
 import { loginsFor } from '../../../../../providers/projects/images/logins.ts'
 import { messageOf } from '../../../../../runtime/errors.ts'
@@ -28,11 +29,12 @@ export interface BuildTask extends PlannedBuild {
 export async function makeImage(io: CliIo, task: BuildTask): Promise<string> {
   const { image, platform, definition, isLocal, node, signal } = task
   const what = `"${image}" for ${platform} ${isLocal ? 'with your Docker' : `on ${node}`}`
-  const output = new BuildOutput(definition.secrets, (line) => io.note(line))
+  const secrets = await task.contexts.secretsOf(definition)
+  const output = new BuildOutput([...definition.secrets, ...textsToHide(secrets)], (line) => io.note(line))
   const target = { ...task, open: throughAgent(task), show: (bytes: Buffer) => output.push(bytes) }
   io.note(`Building ${what}`)
   try {
-    return await (isLocal ? buildAndSend(io, target) : buildOnHost(io, target))
+    return await (isLocal ? buildAndSend(io, target) : buildOnHost(io, target, secrets))
   } catch (error) {
     if (signal.aborted) throw new CliError('CLI_FAILED', 'the build was stopped; nothing has changed')
     const code = error instanceof CliError ? error.code : 'CLI_FAILED'
@@ -51,13 +53,17 @@ function throughAgent({ api, project, node }: BuildTask): BuildTarget['open'] {
   }
 }
 
-async function buildOnHost(io: CliIo, task: BuildTask & BuildTarget): Promise<string> {
+async function buildOnHost(
+  io: CliIo,
+  task: BuildTask & BuildTarget,
+  secrets: readonly BuildSecret[],
+): Promise<string> {
   const { image, definition } = task
   const files = await task.contexts.filesOf(definition)
   const { logins, warnings } = await loginsFor(baseImagesOf(files.dockerfile, definition.flags.args), io.env)
   io.note(warnings.map((warning) => `warning: ${warning}`))
   io.note(logins.map(({ registry }) => `  It uses your login for ${registry}`))
-  const order = { image, ...files, flags: definition.flags, logins }
+  const order = { image, ...files, flags: definition.flags, logins, ...(secrets.length > 0 && { secrets }) }
   return orderImage(task, order, () => ({
     what: 'the context',
     archive: task.contexts.archiveOf(definition, files),

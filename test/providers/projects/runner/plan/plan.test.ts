@@ -2,7 +2,12 @@ import t from 'tap'
 import { parse } from 'yaml'
 import type { Version } from '../../../../../providers/projects/model/version.ts'
 import { creationOf, inputsOf } from '../../../../../providers/projects/runner/plan/creation.ts'
-import { type Model, modelText, parseModel } from '../../../../../providers/projects/runner/plan/model.ts'
+import {
+  grantedVariables,
+  type Model,
+  modelText,
+  parseModel,
+} from '../../../../../providers/projects/runner/plan/model.ts'
 import {
   planOf,
   type ServicePlan,
@@ -42,6 +47,17 @@ function plan(model: Model, { files = {}, revision = 'r1', number = 1 } = {}): V
 const AROUND = { project: 'shop', places: {}, labels: {}, joined: new Map<string, string>() }
 const first = ({ services }: VersionPlan): ServicePlan => services[0] as ServicePlan
 const bind = (source: string, target: string) => ({ type: 'bind', source, target })
+
+t.test('a host does not need the variable of a secret that only a build uses', async (t) => {
+  const web = {
+    build: { secrets: [{ source: 'b' }] },
+    secrets: [{ source: 'a' }],
+    configs: [{ source: 'b' }],
+  }
+  const secrets = { a: { environment: 'RUN' }, b: { environment: 'BUILD' } }
+  const configs = { b: { environment: 'CONFIG' } }
+  t.strictSame(grantedVariables({ services: { web }, secrets, configs }), ['RUN', 'CONFIG'])
+})
 
 t.test('a version changes the inputs of only those services that it concerns', async (t) => {
   const services = {
