@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { CliIo } from '../io.ts'
@@ -14,11 +14,16 @@ export function openInBrowser(url: string, io: CliIo): Disposable | null {
   const { env } = io
   const opener = OPENERS[process.platform] ?? (env.DISPLAY || env.WAYLAND_DISPLAY ? 'xdg-open' : null)
   if (opener === null) return null
-  const folder = mkdtempDisposableSync(join(tmpdir(), 'constellation-ui-'))
+  const folder = mkdtempDisposableSync(join(readableByBrowser(env), 'constellation-ui-'))
   const file = join(folder.path, 'open.html')
   writeFileSync(file, `<!doctype html><meta http-equiv="refresh" content="0;url=${url}">\n`, { mode: 0o600 })
   spawn(opener, [file], { env, stdio: 'ignore', detached: true })
     .on('error', () => io.note(`warning: cannot run ${opener}; open the address yourself`))
     .unref()
   return folder
+}
+
+/** A snap, such as Ubuntu's Firefox, has a /tmp of its own, and may read only those folders of the home that are not hidden. */
+function readableByBrowser({ HOME }: CliIo['env']): string {
+  return HOME && existsSync(join(HOME, 'snap')) ? HOME : tmpdir()
 }

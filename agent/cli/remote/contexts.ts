@@ -1,5 +1,5 @@
-import { existsSync, readFileSync } from 'node:fs'
-import { isAbsolute, join } from 'node:path'
+import { existsSync, lstatSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs'
+import { dirname, isAbsolute, join, resolve } from 'node:path'
 import { decodeText } from '../../../runtime/encoding.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { fieldsOf } from '../../../runtime/json.ts'
@@ -48,7 +48,9 @@ export async function writeContexts(env: CliIo['env'], { current, hosts }: Conte
     })
   const { replaceFile } = await import('../../../runtime/atomic-file.ts')
   const contexts = Object.fromEntries(hosts.entries().map(([name, ssh]) => [name, { ssh }]))
-  await replaceFile(file, `${JSON.stringify({ current, contexts }, null, 2)}\n`, { makeFolder: true })
+  await replaceFile(behindLinks(file), `${JSON.stringify({ current, contexts }, null, 2)}\n`, {
+    makeFolder: true,
+  })
 }
 
 /** Returns the hosts of a context, or null for the local one. @throws CliError `CLI_USAGE` for an unknown name */
@@ -60,6 +62,14 @@ export function hostsOfContext({ hosts }: Contexts, name: string): string | null
     'CLI_USAGE',
     `there is no context "${name}"; choose one of ${[LOCAL_CONTEXT, ...hosts.keys()].join(', ')}, or run \`constellation context add\``,
   )
+}
+
+/** Managers of dotfiles link the file to their own folder, where it need not exist yet. */
+function behindLinks(path: string): string {
+  if (!lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return path
+  // `statSync` throws for a circle of links, which ends the recursion.
+  if (statSync(path, { throwIfNoEntry: false })) return realpathSync(path)
+  return behindLinks(resolve(realpathSync(dirname(path)), readlinkSync(path)))
 }
 
 function fileOf({ XDG_CONFIG_HOME = '', APPDATA, HOME }: CliIo['env']): string | null {

@@ -59,6 +59,10 @@ export class SshLogin {
     })
     if (status === 200) return asSocket(stream)
     stream.destroy()
+    if (status === 403)
+      throw new Error(
+        'this user may not open the socket of its agent; log in as root, or unset CONSTELLATION_HTTP_ADDR there to use sudo',
+      )
     throw new Error(status === null ? CONNECTION_LOST : 'its agent is not running, or has no http.socket')
   }
 

@@ -50,14 +50,17 @@ function relay(stream: ServerHttp2Stream, path: string): void {
   const drop = (): void => void socket.destroy()
   const isGone = (): boolean => stream.closed || stream.destroyed
   stream.on('error', drop).on('aborted', drop).on('close', drop)
-  socket.on('error', () => {})
+  let failure = 502
+  socket.on('error', ({ code }: NodeJS.ErrnoException) => {
+    if (code === 'EACCES' || code === 'EPERM') failure = 403
+  })
   socket.once('connect', () => {
     if (isGone()) return drop()
     stream.respond({ ':status': 200 })
     stream.pipe(socket).pipe(stream)
   })
   socket.once('close', () => {
-    if (!isGone() && !stream.headersSent) stream.respond({ ':status': 502 })
+    if (!isGone() && !stream.headersSent) stream.respond({ ':status': failure })
     // A reset would discard the part of an answer that is still on its way.
     stream.unpipe(socket).resume().end()
   })
