@@ -43,6 +43,9 @@ interface YamlOptions {
   readonly lenient?: boolean
 }
 
+/** A line up to its fault, which is a lone `*` or the word after what the parser takes for an alias. */
+const STARRED_TEXT = /(?:[:-]\s|[[,])\s*\*(?:\S*[^\s,:\]}]\s+\S)?$/
+
 interface Fault {
   readonly pos: readonly [number, number]
   readonly code: string
@@ -95,6 +98,8 @@ function explain({ pos, code, message }: Fault, text: string, counter: LineCount
   const missing = code === 'MULTILINE_IMPLICIT_KEY' ? missingSpace(written) : null
   const known = findLineSlip(written) ?? missing ?? explainCode(code, text[pos[0]] ?? '', written)
   if (known !== null) return new YamlError(line, known, { isBadQuote: known === CURLY_QUOTES_SLIP })
+  if (STARRED_TEXT.test(written.slice(0, position.col)))
+    return new YamlError(line, 'text that begins with * needs quotes')
   // The parser quotes a token that it does not expect.
   const reason = message.replace(/: ".*/s, '')
   // The parser uses this code for other missing characters too.

@@ -19,15 +19,16 @@ export function parseDomain(text: string): DomainWish | string {
   if (bare.includes(',')) return 'repeat the option for each name'
   if (isIP(bare.replace(/^\[|\]$/g, '')) !== 0) return 'write a host name, not an address'
   if (/:\d+$/.test(bare)) return 'write the port of the container as in app.example.com=web:8080'
+  if (bare.includes('_')) return 'a host name cannot have an underscore; write a hyphen instead'
   // `domainToASCII` reads a URL, so it would decode a percent sign and cut the name at a backslash.
-  const name = /[^\P{ASCII}\w.-]/u.test(bare) ? '' : domainToASCII(bare)
+  if (/[^\P{ASCII}\w.-]/u.test(bare)) return 'a host name has only letters, digits, hyphens and dots'
+  const name = domainToASCII(bare)
   const labels = name.split('.')
-  if (
-    labels.length < 2 ||
-    !labels.every(isHostLabel) ||
-    name.length > HOST_NAME_CHARS_MAX ||
-    isIP(name) !== 0
-  )
+  if (labels.some((label) => /^-|-$/.test(label)))
+    return 'no part of a host name may begin or end with a hyphen'
+  if (name.length > HOST_NAME_CHARS_MAX || labels.some((label) => label.length > 63))
+    return `a host name has at most ${HOST_NAME_CHARS_MAX} characters, and 63 between two dots`
+  if (labels.length < 2 || !labels.every(isHostLabel) || isIP(name) !== 0)
     return 'write a full host name, such as app.example.com'
   if (rest.length === 0) return { name }
   const [, service, digits] =
