@@ -10,6 +10,7 @@ export interface CronTimes {
 }
 
 const CRON_CHARS_MAX = 200
+const LONG_NAME = /(?<![@a-z])(sun|mon|tue|wed|thu|fri|sat|jan|feb|mar|apr|jun|jul|aug|sep|oct|nov|dec)[a-z]/
 
 /** Says what is wrong with a cron expression; null if it is valid. */
 export function cronProblem(cron: string): string | null {
@@ -18,6 +19,8 @@ export function cronProblem(cron: string): string | null {
   try {
     return timeAfter({ cron, timeZone: 'UTC' }, 0) === Infinity ? 'that day never comes' : null
   } catch (error) {
+    const name = LONG_NAME.exec(cron.toLowerCase())?.[1]
+    if (name !== undefined) return `weekdays and months have three letters, such as "${name}"`
     return messageOf(error)
       .replace(/^\w+: /, '')
       .replace(/\.( .*)?$/, '')
@@ -35,11 +38,25 @@ export function timeUpTo(times: CronTimes, ms: number): number {
   return parsed(times).previousRuns(1, nextSecond)[0]?.getTime() ?? -Infinity
 }
 
-function parsed({ cron, timeZone }: CronTimes): Cron {
+/** In a crontab, the day and the weekday must both match if one of them begins with `*`. Otherwise either is enough. */
+function needsBothDays(cron: string): boolean {
+  const [, , day = '*', , weekday = '*'] = cron.split(' ')
+  if (day === '*' || weekday === '*' || !(day.startsWith('*') || weekday.startsWith('*'))) return false
+  // Release 0.7.0 always took either, so it has stored schedules whose fields never meet. Those keep their times.
+  try {
+    return parsed({ cron, timeZone: 'UTC' }, true).nextRun(new Date(0)) !== null
+  } catch {
+    // The library searches by recursion, and may run out of stack before it gives up.
+    return false
+  }
+}
+
+function parsed({ cron, timeZone }: CronTimes, domAndDow = needsBothDays(cron)): Cron {
   // Time zones load several megabytes of ICU's data, which UTC does not need.
   return new Cron(cron, {
     mode: '5-part',
     sloppyRanges: true,
+    domAndDow,
     ...(timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: timeZone }),
   })
 }

@@ -8,6 +8,7 @@
 export const NOTE_KINDS = {
   'address-pools': 'always',
   'auto-update-ends': 'always',
+  'auto-update-exempt': 'once',
   'auto-update-idle': 'once',
   'backup-method': 'always',
   'backup-risk': 'data',
@@ -54,6 +55,7 @@ export const NOTE_KINDS = {
   'standby-without-data': 'once',
   'start-period': 'once',
   'stops-first': 'once',
+  'time-zone': 'once',
   'traefik-port': 'once',
   'unfit-host': 'always',
   'unpublished-port': 'once',

@@ -12,7 +12,11 @@ import { without } from '../../../../providers/projects/model/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import { defaultOf, TARGET_SETTINGS } from '../../../../providers/projects/spec/settings/table.ts'
 import { todayAt } from '../../../../providers/schedules/interval.ts'
-import { timeZoneNamed } from '../../../../providers/schedules/time-zone.ts'
+import {
+  abbreviationProblem,
+  NAME_A_PLACE,
+  timeZoneNamed,
+} from '../../../../providers/schedules/time-zone.ts'
 import { byName } from '../../../../runtime/text.ts'
 import type { BackupsContext } from './context.ts'
 import type { PolicyChange } from './operations.ts'
@@ -104,5 +108,7 @@ export function withTime(policy: BackupPolicy, { at, anchorMs }: PolicyChange, n
   if (at === undefined) return anchorMs === undefined ? policy : { ...without(policy, 'at'), anchorMs }
   if (timeZoneNamed(at.timeZone) === null)
     throw refused(`write a time zone such as Europe/Berlin; there is no ${JSON.stringify(at.timeZone)}`)
+  const problem = abbreviationProblem(at.timeZone)
+  if (problem !== null) throw refused(`${problem}; ${NAME_A_PLACE}`)
   return { ...policy, at, anchorMs: todayAt(at, nowMs) }
 }

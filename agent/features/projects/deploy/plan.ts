@@ -38,6 +38,7 @@ import { lossesOf } from './settings/losses.ts'
 import { causeOf, sourceEffects, withFollowing } from './source-effects.ts'
 import { standbyRemarks } from './standby-remarks.ts'
 import { poolRisks, standbyTermsOf, survivalOf } from './survival.ts'
+import { zoneRemarks } from './time-zones.ts'
 
 /** Each node watches all records, and the scheduler looks at each in every step. */
 export const PROJECTS_MAX = 256
@@ -182,6 +183,7 @@ function remarksOf(
   const data = dataRemarks(inquiry, change)
   const standby = standbyRemarks(inquiry, change)
   const updates = updateRemarks(context, inquiry, change)
+  const zones = zoneRemarks(change, cluster.projects)
   const { missing, wanted } = previewOf(next, cluster)
   const asked = inquiry.request.strategy?.kind ?? 'rolling'
   const others = [
@@ -218,7 +220,13 @@ function remarksOf(
     ),
   ]
   return {
-    refusals: [...found.refusals, ...data.refusals, ...standby.refusals, ...updates.refusals],
+    refusals: [
+      ...found.refusals,
+      ...data.refusals,
+      ...standby.refusals,
+      ...updates.refusals,
+      ...zones.refusals,
+    ],
     notes: [
       ...notesOnChecks(inquiry.analysis.checks, next.healthyWithinMs),
       ...found.notes,
@@ -226,6 +234,7 @@ function remarksOf(
       ...data.notes,
       ...standby.notes,
       ...updates.notes,
+      ...zones.notes,
       ...others,
     ],
   }

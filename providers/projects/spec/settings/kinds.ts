@@ -3,7 +3,7 @@ import { DurationError, formatGoDuration, parseGoDuration } from '../../../../ru
 import { ResticError } from '../../../restic/errors.ts'
 import type { Retention } from '../../../restic/snapshot.ts'
 import { parseTarget } from '../../../restic/target.ts'
-import { timeZoneNamed } from '../../../schedules/time-zone.ts'
+import { abbreviationProblem, NAME_A_PLACE, timeZoneNamed } from '../../../schedules/time-zone.ts'
 import { COPIES_MAX, parseCopies, parseHosts } from '../../model/placement-text.ts'
 import type { HostSelector, Placement } from '../../model/project.ts'
 import type { Standby } from '../../model/standby.ts'
@@ -139,7 +139,12 @@ export const TIME_LIMIT: Kind<number> = {
 }
 
 export const TIME_ZONE: Kind<string> = {
-  parse: (text) => timeZoneNamed(text) ?? bad('There is no such time zone; write one such as Europe/Berlin.'),
+  parse(text) {
+    const zone = timeZoneNamed(text) ?? bad('There is no such time zone; write one such as Europe/Berlin.')
+    return abbreviationProblem(zone) === null
+      ? zone
+      : bad(`An abbreviation can mean several time zones; ${NAME_A_PLACE}.`)
+  },
   print: String,
   schema: TEXT.schema,
 }
