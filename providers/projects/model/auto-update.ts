@@ -11,13 +11,25 @@
  * - An update never starts a digest that the project has started before.
  *
  * Files: `updates/images.ts` compares projects with checks, `updates/checks.ts` times the checks, `updates/docker-hub.ts` asks without using up pulls,
- * `updates/window.ts` reads windows, and `updates/decisions.ts` decides about updates. `agent/features/projects/updates` does the work.
+ * `updates/indexes.ts` reads the images of each platform, `updates/window.ts` reads windows, and `updates/decisions.ts` decides about updates. `agent/features/projects/updates` does the work.
  */
+
+/** The digest of an index also changes if only the image for some other platform is rebuilt. */
+export interface IndexComparison {
+  /** Those of the hosts at that time. */
+  readonly platforms: readonly string[]
+  /** By a digest that a project runs: whether it has the same images for these platforms as the latest digest. */
+  readonly isSame: Readonly<Record<string, boolean>>
+}
 
 /** What a registry has last said about a tag. Times are milliseconds since 1970. */
 export interface TagCheck {
   /** The last answer with a digest. */
-  readonly found: { readonly digest: string; readonly atMs: number } | null
+  readonly found: {
+    readonly digest: string
+    readonly atMs: number
+    readonly comparison?: IndexComparison
+  } | null
   readonly askedMs: number
   /** Why the last question got no digest. */
   readonly problem: string | null

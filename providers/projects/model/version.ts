@@ -112,6 +112,8 @@ export interface ServiceShape {
   readonly parallelism?: number
   /** Its `deploy.update_config.failure_action` forbids a rollback for a crash after the update. */
   readonly skipsProbation?: true
+  /** A label keeps its image out of automatic updates. Absent in versions from before 0.8.0. */
+  readonly skipsAutoUpdate?: true
 }
 
 /** What the files of a project say, without anything secret. */

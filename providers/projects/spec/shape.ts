@@ -16,7 +16,7 @@ import { printable, quoted, type Remarks } from './remark.ts'
 import { checkScheduled, schedulesOf } from './schedules.ts'
 import { grantsWithOwner } from './secrets.ts'
 import type { Shipped } from './shipped.ts'
-import { parallelismIn, skipsProbation } from './update-config.ts'
+import { parallelismIn, skipsAutoUpdate, skipsProbation } from './update-config.ts'
 import type { Volume } from './volumes.ts'
 
 /** Why two containers of a service cannot run on one host, and what would let them. */
@@ -87,6 +87,7 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
       ...owners,
       ...(memoryBytes > 0 && { memoryBytes }),
       ...(parallelism !== undefined && { parallelism }),
+      ...(skipsAutoUpdate(service) && { skipsAutoUpdate: true as const }),
       ...(skipsProbation(service, remarks) && { skipsProbation: true as const }),
     }
   })

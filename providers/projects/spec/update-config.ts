@@ -39,3 +39,12 @@ export function skipsProbation({ tree }: LoadedService, remarks: Remarks): boole
   )
   return isKept
 }
+
+/** Tells whether a service has one of the labels with which Watchtower gives it no newer image. Their values are Go's booleans. */
+export function skipsAutoUpdate({ labels }: LoadedService): boolean {
+  const textOf = (name: string): string => labels.get(`com.centurylinklabs.watchtower.${name}`)?.value ?? ''
+  return (
+    /^(false|f|0)$/i.test(textOf('enable')) ||
+    ['monitor-only', 'no-pull'].some((name) => /^(true|t|1)$/i.test(textOf(name)))
+  )
+}

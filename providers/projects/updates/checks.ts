@@ -1,12 +1,13 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import { isRateLimit, type RegistryAnswer } from '../images/registry-answer.ts'
-import type { TagCheck } from '../model/auto-update.ts'
+import type { IndexComparison, TagCheck } from '../model/auto-update.ts'
 import { DOCKER_HUB, registryOf } from '../model/image-names.ts'
 import type { Project } from '../model/project.ts'
 import { type WatchedImage, watchedImages, watchedProjects } from './images.ts'
 
 /** What a check has learnt. `platforms` is empty unless an engine has asked. */
-export type TagAnswer = RegistryAnswer & Pick<TagCheck, 'wasPull'> & { readonly retryAfterMs?: number }
+export type TagAnswer = RegistryAnswer &
+  Pick<TagCheck, 'wasPull'> & { readonly retryAfterMs?: number; readonly comparison?: IndexComparison }
 
 /** The next check of a tag. */
 export interface PlannedCheck {
@@ -67,7 +68,15 @@ export function registryLimits(
 export function checkAfter(old: TagCheck, answer: TagAnswer, askedMs: number): TagCheck {
   const asked = { askedMs, ...(answer.wasPull && { wasPull: answer.wasPull }) }
   if (answer.kind === 'found')
-    return { ...NEVER_CHECKED, ...asked, found: { digest: answer.digest, atMs: askedMs } }
+    return {
+      ...NEVER_CHECKED,
+      ...asked,
+      found: {
+        digest: answer.digest,
+        atMs: askedMs,
+        ...(answer.comparison && { comparison: answer.comparison }),
+      },
+    }
   const failures = old.failures + 1
   const pauseMs = Math.min(EVERY_MS, Math.max(answer.retryAfterMs || 0, retryMs(failures)))
   const limit = isRateLimit(answer) && { limitedUntilMs: askedMs + pauseMs }

@@ -4,9 +4,9 @@ import { DIGEST, type ImageName } from '../model/image-names.ts'
 import type { RegistryLogin } from '../model/version.ts'
 import type { TagAnswer } from './checks.ts'
 
-const HUB_URLS = { auth: 'https://auth.docker.io', registry: 'https://registry-1.docker.io' }
+export const HUB_URLS = { auth: 'https://auth.docker.io', registry: 'https://registry-1.docker.io' }
 /** With fewer types than an engine accepts, the registry would answer with the digest of another manifest. */
-const MANIFEST_TYPES = [
+export const MANIFEST_TYPES = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
   'application/vnd.oci.image.manifest.v1+json',

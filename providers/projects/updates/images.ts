@@ -4,6 +4,7 @@ import { type ImageName, parseName, repositoryOf } from '../model/image-names.ts
 import type { ChangeOutcome, Project } from '../model/project.ts'
 import { isRemoved, versionOf } from '../model/record.ts'
 import type { Version } from '../model/version.ts'
+import type { Cluster } from '../schedule/cluster.ts'
 import { isolationOf } from '../spec/isolation.ts'
 
 /** The records of one project, the main one first. */
@@ -24,6 +25,8 @@ export interface WatchedImage {
   readonly checkedMs: number
   /** `skipped`: the latest digest has failed or was rolled back. */
   readonly state: 'current' | 'newer' | 'skipped'
+  /** A service with this image has a label against automatic updates. */
+  readonly isExempt: boolean
 }
 
 /** Returns the projects that have a current version. Restored copies are meant to stay as they were, so they are left out. */
@@ -39,6 +42,7 @@ export function watchedImages(
   checks: ReadonlyMap<string, TagCheck>,
 ): readonly WatchedImage[] {
   const images = new Map<string, WatchedImage>()
+  const services = groups.flatMap((each) => versionOf(each, each.current)?.shape.services ?? [])
   for (const record of groups)
     for (const [name, { digest: running }] of Object.entries(
       versionOf(record, record.current)?.images ?? {},
@@ -50,11 +54,17 @@ export function watchedImages(
       const [pinned, found] = [{ digest: running, atMs: Date.parse(first.at) }, checks.get(tag)?.found]
       // A check from before the deploy would make the previous image look like a newer one.
       const { digest: latest, atMs: checkedMs } = found && found.atMs >= pinned.atMs ? found : pinned
-      const state =
-        latest === running ? 'current' : isSkippedDigest(groups, name, latest) ? 'skipped' : 'newer'
-      images.set(name, { name, parts, tag, record, running, latest, checkedMs, state })
+      const isSame = latest === running || found?.comparison?.isSame[running] === true
+      const isExempt = services.some(({ image, skipsAutoUpdate }) => image === name && skipsAutoUpdate)
+      const state = isSame ? 'current' : isSkippedDigest(groups, name, latest) ? 'skipped' : 'newer'
+      images.set(name, { name, parts, tag, record, running, latest, checkedMs, state, isExempt })
     }
   return [...images.values()]
+}
+
+/** Returns the platforms of the hosts that run projects, sorted and without variants. */
+export function hostPlatforms({ nodes }: Cluster): readonly string[] {
+  return [...new Set(nodes.flatMap(({ platform }) => platform?.split('/', 2).join('/') ?? []))].sort()
 }
 
 /** Tells whether a project has had this digest for an image, and has left it again. */

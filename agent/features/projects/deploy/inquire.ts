@@ -19,6 +19,7 @@ import type { DeployRequest } from '../api/deploy/answers.ts'
 import { type BuildQuestion, pinWithBuilds } from '../builds/pin.ts'
 import { analyseWithDomains } from '../domains/inquiry.ts'
 import { withClusterNetworks } from '../networks/plan.ts'
+import { withUnchangedImages } from '../updates/deploying.ts'
 import { inquireBackups } from './backups.ts'
 import type { FromSource } from './from-source.ts'
 import { inquireGroups, placesServices } from './groups/inquiry.ts'
@@ -148,7 +149,7 @@ async function pin(
   const tied = old === undefined || placement?.on !== undefined ? null : modeOf(old).pinnedHosts
   const nodes = tied ?? hosts.filter((node) => isAmong(on, node)).map(({ name }) => name)
   const options = { previous: old?.versions.at(-1)?.images, signal: question.signal }
-  return pinWithBuilds(context, names, { ...question, request, nodes }, (others) =>
-    context.pin(others, bundle.logins, nodes, options),
+  return pinWithBuilds(context, names, { ...question, request, nodes }, async (others) =>
+    withUnchangedImages(context, question.project, await context.pin(others, bundle.logins, nodes, options)),
   )
 }

@@ -12,12 +12,14 @@ import {
 } from '../../../../providers/projects/updates/checks.ts'
 import type { askDockerHub } from '../../../../providers/projects/updates/docker-hub.ts'
 import type { WatchedImage } from '../../../../providers/projects/updates/images.ts'
+import type { readIndex } from '../../../../providers/projects/updates/indexes.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { refresh } from '../deploy/records.ts'
 
 /** What checks and updates work with, on the node that holds the scheduler's lease. */
 export interface UpdatesContext extends ProjectsContext, Pick<Pinner, 'lookUp'> {
   readonly askDockerHub: typeof askDockerHub
+  readonly readIndex: typeof readIndex
   /** Fails a transaction once the lease is lost. */
   readonly guard: KvOperation
   /** Waits for so many milliseconds. @throws the reason of the signal */
@@ -79,10 +81,15 @@ export async function checkTag(
   const isHub = parts.registry === DOCKER_HUB
   const hosts = copiesOf(record).map(({ node }) => node)
   const head = isHub && needs === 'digest' ? await context.askDockerHub(parts, login, signal) : null
-  const answer: TagAnswer = head ?? {
+  const said: TagAnswer = head ?? {
     ...(await context.lookUp(tag, login, hosts, signal)),
     ...(isHub && { wasPull: true }),
   }
+  const { compareIndexes } = await import('./comparing.ts')
+  const answer: TagAnswer =
+    said.kind === 'found'
+      ? { ...said, ...(await compareIndexes(context, { ...image, latest: said.digest }, login, signal)) }
+      : said
   signal.throwIfAborted()
   const stored = await store.tags
     .at(tag)

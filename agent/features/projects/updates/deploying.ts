@@ -1,9 +1,17 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import { groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { versionOf, without } from '../../../../providers/projects/model/record.ts'
+import type { Version } from '../../../../providers/projects/model/version.ts'
 import { AUTO_UPDATE } from '../../../../providers/projects/model/wording.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
-import { isSkippedDigest } from '../../../../providers/projects/updates/images.ts'
+import {
+  hostPlatforms,
+  isSkippedDigest,
+  watchedImages,
+  watchedProjects,
+} from '../../../../providers/projects/updates/images.ts'
 import { parseWindow } from '../../../../providers/projects/updates/window.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { PlanRemarks } from '../deploy/adoption.ts'
@@ -57,6 +65,7 @@ export function updateRemarks(
         imageCheck() === 'off' &&
         'projects.image_check is off, so only `projects outdated --check` leads to an update',
     ),
+    ...notesOf('auto-update-exempt', ...(isOn ? exemptions(version) : [])),
     ...notesOf('auto-update-ends', wasOn && !isOn && 'the project is no longer updated automatically'),
     ...notesOf(
       'failed-image',
@@ -71,6 +80,39 @@ export function updateRemarks(
     refusals: isUnprotected && isAdded ? [{ where: null, message, remedy }] : [],
     notes,
   }
+}
+
+function exemptions({ shape: { services } }: Version): readonly string[] {
+  return services
+    .filter(({ skipsAutoUpdate }) => skipsAutoUpdate)
+    .map(({ name, image }) => {
+      const others = services.flatMap((each) =>
+        each.image === image && !each.skipsAutoUpdate ? `"${each.name}"` : [],
+      )
+      return `automatic updates leave out the image of "${name}", because of its label for Watchtower${others.length > 0 ? `; that is also the image of ${others.join(', ')}` : ''}`
+    })
+}
+
+/** Keeps each running image whose tag, as the last check has found, has moved only for platforms that no host has. */
+export function withUnchangedImages(
+  { store, clusterOf }: ProjectsContext,
+  project: string,
+  pinned: Pinned,
+): Pinned {
+  const [groups] = watchedProjects(groupsOf(project, store.projects.values.values()))
+  if (groups === undefined) return pinned
+  const [images, texts] = [{ ...pinned.images }, { ...pinned.texts }]
+  for (const { name, tag, record, running, latest, state } of watchedImages(groups, store.tags.values)) {
+    const kept = versionOf(record, record.current)?.images[name]
+    if (!kept || state !== 'current' || latest === running || images[name]?.digest !== latest) continue
+    if (
+      !isDeepStrictEqual(store.tags.values.get(tag)?.found?.comparison?.platforms, hostPlatforms(clusterOf()))
+    )
+      continue
+    images[name] = kept
+    texts[name] = 'as before, since its tag has moved only for other platforms'
+  }
+  return { ...pinned, images, texts }
 }
 
 /** Returns the context for the revision of a source. Nobody watches that deploy, so it keeps the running image in place of a skipped one. */

@@ -93,7 +93,9 @@ export function autoUpdateDetail(
 function progressOf({ store, imageCheck }: ProjectsContext, groups: ProjectGroups, cluster: Cluster): string {
   const [main] = groups
   if (isAutoUpdating(main)) return `version ${main.rollout?.to} is ${main.rollout?.step.replace('-', ' ')}`
-  const states = watchedImages(groups, store.tags.values).map(({ state }) => state)
+  const states = watchedImages(groups, store.tags.values).map(({ state, isExempt }) =>
+    isExempt && state !== 'current' ? 'exempt' : state,
+  )
   if (states.includes('newer')) {
     const problem = unfinishedAttempt(main)?.problem
     if (problem !== undefined) return `an update will be tried again: ${problem}`
@@ -102,6 +104,7 @@ function progressOf({ store, imageCheck }: ProjectsContext, groups: ProjectGroup
   }
   if (imageCheck() === 'off')
     return 'projects.image_check is off, so only `projects outdated --check` finds newer images'
+  if (states.includes('exempt')) return 'a label of Watchtower leaves the newer images to a deploy'
   if (states.length === 0) return 'no image comes from a tag in a registry'
   return states.includes('skipped')
     ? 'it waits for an image after the skipped one'

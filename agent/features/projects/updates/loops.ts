@@ -20,6 +20,8 @@ export function updateLoops(
   const context: UpdatesContext = {
     ...projects,
     askDockerHub,
+    readIndex: async (...given) =>
+      (await import('../../../../providers/projects/updates/indexes.ts')).readIndex(...given),
     guard: lease.guard,
     wait: (ms, signal) => wait({ clock, signal }, ms),
   }

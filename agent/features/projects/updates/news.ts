@@ -20,8 +20,8 @@ export async function imageNews(
   if (context.imageCheck() !== 'notify') return Infinity
   const records = [...store.projects.values.values()]
   const newer = watchedProjects(records).flatMap((groups) =>
-    watchedImages(groups, store.tags.values).flatMap(({ state, latest }) =>
-      state === 'newer' ? { main: groups[0], latest } : [],
+    watchedImages(groups, store.tags.values).flatMap(({ state, latest, isExempt }) =>
+      state === 'newer' ? { main: groups[0], latest, isExempt } : [],
     ),
   )
   if (newer.length === 0) return Infinity
@@ -50,8 +50,8 @@ export async function imageNews(
     lines: [
       '`constellation projects outdated` lists them.',
       ...projects.map(
-        ([{ name, autoUpdate }, { length }]) =>
-          `• "${name}" has ${counted(length, 'newer image')}; ${autoUpdate ? `it is updated in its window, ${autoUpdate.window}` : 'deploy it to update it'}`,
+        ([{ name, autoUpdate }, images]) =>
+          `• "${name}" has ${counted(images.length, 'newer image')}; ${autoUpdate && !images.some(({ isExempt }) => isExempt) ? `it is updated in its window, ${autoUpdate.window}` : 'deploy it to update it'}`,
       ),
     ],
     noting: { verb: 'cas', key, index: entry?.modifyIndex ?? 0, value, flags: 0n },

@@ -15,7 +15,6 @@ import {
   withUpdateNotes,
 } from '../../../../providers/projects/updates/decisions.ts'
 import {
-  isSkippedDigest,
   type ProjectGroups,
   type WatchedImage,
   watchedImages,
@@ -34,7 +33,7 @@ const LOOK_MS = 1_000
 export async function updateNext(context: UpdatesContext, signal: AbortSignal): Promise<void> {
   const { store, clusterOf } = context
   const cluster = clusterOf()
-  const imagesOf = (groups: ProjectGroups) => watchedImages(groups, store.tags.values)
+  const imagesOf = (groups: ProjectGroups) => updatedImages(context, groups)
   const projects = watchedProjects(cluster.projects).filter(([main]) => main.autoUpdate)
   for (const groups of projects) {
     const noted = (now: ProjectGroups): Project => withUpdateNotes(now, imagesOf(now), cluster)
@@ -90,14 +89,18 @@ async function pinNewer(
   groups: ProjectGroups,
   signal: AbortSignal,
 ): Promise<Version['images']> {
-  const images = (): readonly WatchedImage[] => watchedImages(groups, context.store.tags.values)
+  const images = (): readonly WatchedImage[] => updatedImages(context, groups)
   for (const image of images()) if (image.state !== 'newer') await checkTag(context, image, 'digest', signal)
   const pinned: Record<string, PinnedImage> = {}
   for (const image of images().filter(({ state }) => state === 'newer')) {
     const answer = await checkTag(context, image, 'platforms', signal)
     if (answer.kind !== 'found') throw refused(`the image "${image.name}" is not available: ${answer.reason}`)
     const { digest, platforms } = answer
-    if (digest !== image.running && !isSkippedDigest(groups, image.name, digest))
+    if (
+      images().some(
+        ({ name, latest, state }) => name === image.name && latest === digest && state === 'newer',
+      )
+    )
       pinned[image.name] = { reference: ourTag(image.parts, digest), digest, platforms }
   }
   return pinned
@@ -128,6 +131,10 @@ function write(
     return { answer: null, ...(groups && { groups: change(groups), operations: [context.guard] }) }
   }
   return commit(context, name, decide, { signal })
+}
+
+function updatedImages({ store }: UpdatesContext, groups: ProjectGroups): readonly WatchedImage[] {
+  return watchedImages(groups, store.tags.values).filter(({ isExempt }) => !isExempt)
 }
 
 function groupsNamed({ store }: UpdatesContext, name: string): ProjectGroups | undefined {

@@ -63,6 +63,7 @@ export async function updatesSite(t: Test) {
     guard: { verb: 'check-not-exists', key: 'lost-lease' },
     askDockerHub: async (parts, login) => (script.answersHead ? answer('HEAD', parts, login) : null),
     lookUp: async (tag, login) => answer('GET', parseName(tag), login),
+    readIndex: async () => null,
     wait: runBackup,
   }
   return {
