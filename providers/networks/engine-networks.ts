@@ -41,6 +41,7 @@ export interface Detached {
   readonly id: string
   readonly address: string
   readonly aliases: readonly string[]
+  readonly links: readonly string[]
 }
 
 function digestOf(definition: NetworkDefinition): string {
@@ -122,19 +123,24 @@ export class EngineNetworks {
       await this.#change(name, signal, (network, abortSignal) =>
         network.disconnect({ Container: id, abortSignal }),
       )
-      yield { id, address, aliases: found?.NetworkSettings.Networks[name]?.Aliases ?? [] }
+      const endpoint = found?.NetworkSettings.Networks[name]
+      yield { id, address, aliases: endpoint?.Aliases ?? [], links: endpoint?.Links ?? [] }
     }
   }
 
   /** Connects a container again. It keeps an address that the agent has assigned in this slice. */
   attach(
     name: string,
-    { id, address, aliases }: Detached,
+    { id, address, aliases, links }: Detached,
     slice: Slice | undefined,
     signal: AbortSignal,
   ): Promise<void> {
     const isKept = slice !== undefined && assignableIn(slice).includes(address)
-    const EndpointConfig = { Aliases: [...aliases], ...(isKept && { IPAMConfig: { IPv4Address: address } }) }
+    const EndpointConfig = {
+      Aliases: [...aliases],
+      ...(links.length > 0 && { Links: [...links] }),
+      ...(isKept && { IPAMConfig: { IPv4Address: address } }),
+    }
     return this.#change(name, signal, (network, abortSignal) =>
       network.connect({ Container: id, EndpointConfig, abortSignal } as object),
     )

@@ -73,7 +73,14 @@ export class LocalContainers {
       ([name, { Gateway }]) =>
         !(this.#state.heldNamed(name)?.isInternal ?? (Gateway === '' && container.state === 'running')),
     )
-    const visible = { networks: shared.map(([name]) => name), resolvesOutside: hasWayOut && !hasOwnDns }
+    const links = [...new Set(shared.flatMap(([, { Links }]): string[] => Links ?? []))].map((link) =>
+      link.toLowerCase().split(':'),
+    )
+    const visible = {
+      networks: shared.map(([name]) => name),
+      resolvesOutside: hasWayOut && !hasOwnDns,
+      ...(links.length > 0 && { links }),
+    }
     return shared.flatMap(([network, settings]) => {
       const address = addressIn(settings)
       if (address === '') return []

@@ -30,6 +30,8 @@ export interface LocalMember {
   readonly networks: readonly string[]
   /** False if it has only internal networks, or name servers of its own. */
   readonly resolvesOutside: boolean
+  /** The engine's `links` of the container, in lower case: each is a target, and the name that stands for it. */
+  readonly links?: readonly (readonly string[])[]
 }
 
 /** An address that takes no new connections itself. */

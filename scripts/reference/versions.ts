@@ -59,6 +59,11 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
     feature: 'settings in the file',
     when: 'a deploy of files with `x-constellation.deploy`',
   },
+  distinctNames: {
+    feature: 'colliding names that are kept apart',
+    when: 'a deploy with [similar names](../reference/projects/domains.md#similar-names), or with one name in `links` for two services',
+    meanwhile: 'Deploys succeed, and the plan says that the name is shared',
+  },
   jobRules: {
     feature: 'jobs that run once in the cluster',
     when: 'a new version with a [job](../reference/projects/groups.md#jobs), such as a migration',

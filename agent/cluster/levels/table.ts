@@ -43,6 +43,8 @@ export const LEVEL = {
    * such a job, and an older host would run it again.
    */
   jobRules: 7,
+  /** It keeps colliding names apart. An older host would give its containers the shared names. */
+  distinctNames: 7,
   /** It applies `x-constellation.deploy`. An older agent would not apply that key to a later deploy or to a followed revision. */
   declaredSettings: 7,
   /** It learns that the other of two hosts has taken the cluster over. An older node would go on leading with its own log. */

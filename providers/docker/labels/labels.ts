@@ -179,7 +179,7 @@ const NOT_NEEDED: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Reads what the labels of a container ask for. An invalid label becomes a problem and is otherwise ignored. */
-export function readLabels({ labels: all, ports }: Container): ContainerWishes {
+export function readLabels({ labels: all, ports }: Pick<Container, 'labels' | 'ports'>): ContainerWishes {
   const problems: DockerProblem[] = []
   const values = new Map<string, unknown>()
   const meta: [string, string][] = []

@@ -30,7 +30,8 @@ export async function serveNames(slice: Slice, names: () => Names): Promise<void
   const respond = async (message: Buffer, client: string, forward: Forward): Promise<Buffer | null> => {
     const query = sliceOf(toNumber(client)) === startOf(slice) ? readQuery(message) : null
     if (query === null) return null
-    const known = names().answer(query, client)
+    // The `links` of a container that has not been reported yet may give the name another meaning.
+    const known = names().knows(client) ? names().answer(query, client) : null
     if (known !== null || pending >= PENDING_MAX) return known ?? responseTo(query, RCODES.serverFailure)
     pending += 1
     try {

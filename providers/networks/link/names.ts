@@ -84,7 +84,9 @@ export class Names {
 
   /** Returns the response for a name in the networks of the client; null for any other name. */
   answer(query: Query, client: string): Buffer | null {
-    const keys = (this.#members.get(client) ?? this.#unknown).networks.map((each) => `${each} ${query.name}`)
+    const member = this.#members.get(client)
+    const name = member?.links?.find(([, alias]) => alias === query.name)?.[0] ?? query.name
+    const keys = (member ?? this.#unknown).networks.map((each) => `${each} ${name}`)
     const [pointer] = keys.flatMap((key) => this.#pointers.get(key) ?? [])
     if (pointer !== undefined && query.type === TYPES.ptr) {
       const labels = pointer.split('.').flatMap((label) => [label.length, ...Buffer.from(label)])

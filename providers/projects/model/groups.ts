@@ -90,3 +90,6 @@ export function isRestoredTogether({ move }: Project): boolean {
 export function restoredGroupsOf({ together, backup }: Move): readonly string[] | undefined {
   return together ?? backup?.together
 }
+
+/** How much of a service's name is kept in the names of its copies, such as `rabbit-2`, which must fit into a host name. */
+export const COPY_STEM_CHARS = 59

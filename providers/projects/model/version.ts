@@ -116,6 +116,14 @@ export interface ServiceShape {
   readonly skipsAutoUpdate?: true
 }
 
+/** How a version keeps names apart that would collide. */
+export interface DistinctNames {
+  /** The services whose names in the catalog and in Traefik end with a hash. */
+  readonly suffixed: readonly string[]
+  /** The names of `links`, in lower case, that hold only for the service that has the link. */
+  readonly privateLinks: readonly string[]
+}
+
 /** What the files of a project say, without anything secret. */
 export interface ProjectShape {
   readonly services: readonly ServiceShape[]
@@ -129,6 +137,8 @@ export interface ProjectShape {
   readonly networks?: readonly string[]
   /** What `deploy --domain` has added to the files. Absent without a domain. */
   readonly routing?: Routing
+  /** Absent if no names collide, and in versions from before 0.8.0. */
+  readonly names?: DistinctNames
   /**
    * The project was restored beside its original, and shares no routes, ports, names or data with it, whatever its files say. That of
    * a `verification` also reaches nothing outside itself, and is removed when it has got healthy or has failed.

@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import type { Tree } from '../../compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
 import { isEverywhere } from '../../docker/catalog/endpoints.ts'
+import { COPY_STEM_CHARS } from '../model/groups.ts'
 import type { LoadedProject, LoadedService } from './load.ts'
 import { printable, quoted, quotedKey, type Remark, Remarks } from './remark.ts'
 import { isFixed } from './shape.ts'
@@ -17,6 +18,8 @@ export interface ExternalNetwork {
   readonly where: string
   /** The refusals that apply if it spans hosts. */
   readonly fixedAddresses: readonly Remark[]
+  /** The notes that apply if it spans hosts. */
+  readonly hiddenNames: readonly Remark[]
 }
 
 /** What the files say about networks, as far as it depends on the cluster and the placement what follows from it. */
@@ -42,7 +45,12 @@ export function networksOf({ project, services }: LoadedProject): ProjectNetwork
       )
     const place = { shown: printable(`"${key}"`), where: printable(network.where) }
     if (isExternal(network))
-      external.push({ name: outerName(network) || key, ...place, fixedAddresses: remarks.refusals })
+      external.push({
+        name: outerName(network) || key,
+        ...place,
+        fixedAddresses: remarks.refusals,
+        hiddenNames: ndotsNotes([...services.values()].filter(({ tree }) => joinedBy(tree).has(key))),
+      })
     else checkSpanning(key, network, ifSplit)
   }
   for (const { name, tree } of services.values()) {
@@ -55,7 +63,41 @@ export function networksOf({ project, services }: LoadedProject): ProjectNetwork
         { kind: 'network-mode', subject: `"${name}"` },
       )
   }
+  ifSplit.notes.push(...ndotsNotes([...services.values()]))
+  noteCopyNames([...services.values()], ifSplit)
   return { external, ifSplit }
+}
+
+function ndotsNotes(services: readonly LoadedService[]): readonly Remark[] {
+  const remarks = new Remarks()
+  for (const { name, tree } of services) {
+    const option = itemsOf(fieldOf(tree, 'dns_opt')).find((each) => scalarText(each).includes('ndots'))
+    if (option !== undefined && joinedBy(tree).size > 0)
+      remarks.note(
+        option.where,
+        `ndots hides the services of other hosts from "${name}"`,
+        'a split project therefore runs without it; in any other project, remove it or connect to SERVICE.NETWORK',
+        { kind: 'ndots', subject: `"${name}"` },
+      )
+  }
+  return remarks.notes
+}
+
+/** The name of a copy is its host name, to which data may be tied, so it cannot give way to another service. */
+function noteCopyNames(services: readonly LoadedService[], remarks: Remarks): void {
+  const stemOf = (name: string): string => name.slice(0, COPY_STEM_CHARS).toLowerCase()
+  const byStem = Map.groupBy(services, ({ name }) => stemOf(name))
+  for (const { name, where } of services) {
+    const stems = [stemOf(name), name.toLowerCase().replace(/-[1-9]\d{0,2}$/, '')]
+    const other = stems.flatMap((stem) => byStem.get(stem) ?? []).find((each) => each.name !== name)
+    if (other !== undefined)
+      remarks.note(
+        where,
+        `the copies of "${other.name}" are called ${stemOf(other.name)}-1 and so on, so one may answer in place of "${name}"`,
+        'rename one of the two services',
+        { kind: 'shared-name' },
+      )
+  }
 }
 
 function checkSpanning(key: string, network: Tree, remarks: Remarks): void {
@@ -84,7 +126,7 @@ function checkSpanning(key: string, network: Tree, remarks: Remarks): void {
 }
 
 /** Returns the entries of the networks that a service joins, by their keys. */
-function joinedBy(service: Tree): ReadonlyMap<string, Tree> {
+export function joinedBy(service: Tree): ReadonlyMap<string, Tree> {
   const own = entriesOf(service, 'networks')
   return own.size > 0 || fieldOf(service, 'network_mode') !== undefined
     ? own

@@ -64,6 +64,14 @@ function ask(
   return response && (decode(response).answers ?? []).map((each) => 'data' in each && each.data)
 }
 
+t.test('a name in the links of a container leads only that container to their target', async (t) => {
+  const plain = table(host(OLD), host(NEW, { names: ['shop-pg-1'] }))
+  const [web, near] = plain.members
+  const linked = { ...plain, members: [{ ...web, links: [['shop-pg-1', 'db']] }, near] }
+  t.same(ask(linked, 'db'), [NEW])
+  t.same(ask(linked, 'db', NEAR), [OLD])
+})
+
 t.test('a name leads to reachable hosts first, then to ready containers, then to the own zone', async (t) => {
   t.same(ask(table(host(OLD), host(NEW)), 'DB'), [OLD, NEW])
   t.same(ask(table(host(OLD, { distance: 1 }), host(NEW)), 'db'), [OLD])

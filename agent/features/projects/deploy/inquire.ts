@@ -25,6 +25,7 @@ import type { FromSource } from './from-source.ts'
 import { inquireGroups, placesServices } from './groups/inquiry.ts'
 import { planOf } from './groups/plan.ts'
 import type { ProjectInquiry } from './inquiry.ts'
+import { withDistinctNames } from './names/distinct.ts'
 import { outlinesOf } from './outline.ts'
 import { contradictionsOf } from './settings/contradictions.ts'
 import { declaredRequest } from './settings/flags.ts'
@@ -48,7 +49,8 @@ export async function inquire(
     withIsolationOf(old, withJobsForAllMembers(context, routed.analysis)),
   )
   const request = read.declared ? declaredRequest(given, read.declared, old) : given
-  const analysis = await withClusterNetworks(context, read, signal)
+  const networked = await withClusterNetworks(context, read, signal)
+  const analysis = await withDistinctNames(context, name, request.bundle, networked)
   const { shape } = analysis
   const current = old && versionOf(old, old.current)
   const running = current && context.store.bundle(current.bundle)
@@ -77,9 +79,15 @@ export async function inquire(
 
     domains: { plan: routed.domains, before: routingOf(old) },
     bundle: randomUUID(),
-    outlines: shape.services.length > 0 ? await outlinesOf(request.bundle, name, shape.routing) : new Map(),
+    outlines:
+      shape.services.length > 0
+        ? await outlinesOf(request.bundle, name, shape.routing, shape.names)
+        : new Map(),
     before: running
-      ? { bundle: current.bundle, outlines: await outlinesOf(running, name, current.shape.routing) }
+      ? {
+          bundle: current.bundle,
+          outlines: await outlinesOf(running, name, current.shape.routing, current.shape.names),
+        }
       : null,
   }
   const grouped = await inquireGroups(context, inquiry, signal)

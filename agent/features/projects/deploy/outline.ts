@@ -4,6 +4,7 @@ import type { Tree } from '../../../../providers/compose/tree.ts'
 import { entriesOf, fieldOf, itemsOf, plain, scalarText } from '../../../../providers/compose/values.ts'
 import type { BundleFiles } from '../../../../providers/projects/model/packing.ts'
 import type { Routing } from '../../../../providers/projects/model/routing.ts'
+import type { DistinctNames } from '../../../../providers/projects/model/version.ts'
 import {
   type LoadedProject,
   type LoadedService,
@@ -48,6 +49,7 @@ export async function outlinesOf(
   bundle: BundleFiles,
   project: string,
   routing?: Routing,
+  names?: DistinctNames,
 ): Promise<ReadonlyMap<string, ServiceOutline>> {
   const shipped = new Shipped(bundle)
   const files = new Map(
@@ -62,7 +64,7 @@ export async function outlinesOf(
     return new Map(
       [...routedFiles(loaded, routing).services].map(([name, service]) => [
         name,
-        outlineOf(service, loaded, files),
+        outlineOf(service, loaded, files, names),
       ]),
     )
   } catch (error) {
@@ -75,6 +77,7 @@ function outlineOf(
   service: LoadedService,
   loaded: LoadedProject,
   files: ReadonlyMap<string, string>,
+  distinct: DistinctNames | undefined,
 ): ServiceOutline {
   const { tree } = service
   const { root, variables } = loaded.project
@@ -110,6 +113,7 @@ function outlineOf(
     ...[...entriesOf(tree, 'environment')].flatMap(([name, value]) => (plain(value) === null ? [name] : [])),
     ...definitions.map((definition) => scalarText(fieldOf(definition, 'environment'))).filter(Boolean),
   ]
+  const isPrivate = (link: string) => distinct?.privateLinks.includes(link.split(':')[1]?.toLowerCase() ?? '')
   const inputs = [
     Object.entries(plain(tree) ?? {})
       .filter(([key]) => !WITHOUT_EFFECT.test(key))
@@ -122,7 +126,9 @@ function outlineOf(
     // Within a network, the alias of a link becomes a name of its target.
     networks.length === 0
       ? linksOf(service)
-      : others.flatMap(linksOf).filter((link) => link.startsWith(`${service.name}:`)),
+      : others.flatMap(linksOf).filter((link) => link.startsWith(`${service.name}:`) && !isPrivate(link)),
+    networks.length === 0 ? [] : linksOf(service).filter(isPrivate),
+    distinct?.suffixed.includes(service.name) === true,
     volumes.map(({ source }) => scalarText(fieldOf(root, 'x-constellation', 'files', source))),
     passedOn.map((name) => variables(name)),
     [...files]

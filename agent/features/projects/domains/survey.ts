@@ -59,7 +59,7 @@ export async function surveyDomains(
     const rival = rules.find(
       (each) =>
         each.project !== project &&
-        each.service !== adopted &&
+        (each.project !== undefined || each.service !== adopted) &&
         each.rule.includes(name) &&
         takesHost(each.rule, name),
     )

@@ -12,6 +12,7 @@ import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
 import type { ProjectFacts } from './rules/facts.ts'
 import { undeployedRevision } from './rules/following.ts'
 import { failingDependency } from './rules/groups.ts'
+import { mixedVisitors } from './rules/routes.ts'
 import { separatedData } from './rules/sharing.ts'
 import { sickHolder } from './rules/sickness.ts'
 import { standbyInSameZone, troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
@@ -51,6 +52,7 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
     ...(isWanted && !isTold ? ofProject(failedVersion) : []),
     ...behind,
     ...ofGroup(troubledPools, stuckRemoval, stuckMove, separatedData),
+    ...ofProject(mixedVisitors),
     ...ofProject(stuckRollout),
   ]
     .map((each) => withNames(each, projectOf(project)))

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import type { Remark } from '../../../../providers/projects/spec/remark.ts'
@@ -19,7 +20,7 @@ export async function withClusterNetworks(
   const versions = store.projects.values.values().flatMap(liveVersions)
   const known = new Set([...spanning, ...versions.flatMap(({ shape }) => shape.networks ?? [])])
   const [notes, refusals, networks] = [[...analysis.notes], [...analysis.refusals], new Set<string>()]
-  for (const { name, shown, where, fixedAddresses } of external) {
+  for (const { name, shown, where, fixedAddresses, hiddenNames } of external) {
     const note = (message: string, remedy: string): number =>
       notes.push({
         where,
@@ -31,6 +32,7 @@ export async function withClusterNetworks(
     if (known.has(name) || (having.length === 0 && silent.length === 0)) {
       networks.add(name)
       refusals.push(...fixedAddresses)
+      notes.push(...notAmong(notes, hiddenNames))
       if (!known.has(name)) note('exists on no host, so the cluster creates it across hosts', '')
       else if (having.length > 0)
         note(
@@ -69,8 +71,12 @@ export async function withSplitNetworks(
   return {
     ...analysis,
     refusals: [...analysis.refusals, ...refusals],
-    notes: [...analysis.notes, ...unfit, ...notes],
+    notes: [...analysis.notes, ...unfit, ...notAmong(analysis.notes, notes)],
   }
+}
+
+function notAmong(known: readonly Remark[], notes: readonly Remark[]): readonly Remark[] {
+  return notes.filter((note) => !known.some((each) => isDeepStrictEqual(each, note)))
 }
 
 function unfitHostNotes(hosts: ReadonlyMap<string, { readonly problem: string | null }>): readonly Remark[] {

@@ -7,7 +7,7 @@ import type { Model } from '../plan/model.ts'
 import type { VersionPlan } from '../plan/plan.ts'
 
 /** The fields that tie a container to the other containers of its project. */
-const TIES: readonly string[] = ['networks', 'links', 'volumes_from', 'pid', 'ipc', 'dns']
+const TIES: readonly string[] = ['networks', 'links', 'external_links', 'volumes_from', 'pid', 'ipc', 'dns']
 /** Keeps a container running without its service. */
 const IDLE = { entrypoint: ['sh', '-c', 'read line'], command: [], stdin_open: true } as const
 

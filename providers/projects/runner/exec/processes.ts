@@ -203,15 +203,19 @@ function replaceTemplate(
       const template = client.getContainer(`${name}-template`)
       const seen = await template.inspect({ abortSignal })
       await template.remove({ v: true, abortSignal } as object)
+      const first = seen.HostConfig.NetworkMode ?? ''
+      const Links: string[] = seen.NetworkSettings.Networks?.[first]?.Links ?? []
+      const isLinked = Links.length > 0 && first !== 'bridge'
+      const networking = isLinked && { NetworkingConfig: { EndpointsConfig: { [first]: { Links } } } }
       // Otherwise dockerode would repeat the variables in the URL, which proxies log.
-      const parts = { _query: { name }, _body: define(seen) }
+      const parts = { _query: { name }, _body: { ...define(seen), ...networking } }
       const { id } = await client.createContainer({ ...parts, abortSignal })
       // Docker 20.10 takes only one network at the creation.
       const networks = Object.keys(seen.NetworkSettings.Networks ?? {})
-      for (const other of networks.filter(
-        (each) => networks.length > 1 && each !== seen.HostConfig.NetworkMode,
-      ))
-        await client.getNetwork(encodeURIComponent(other)).connect({ Container: id, abortSignal } as object)
+      for (const other of networks.filter((each) => networks.length > 1 && each !== first))
+        await client
+          .getNetwork(encodeURIComponent(other))
+          .connect({ Container: id, ...(isLinked && { EndpointConfig: { Links } }), abortSignal } as object)
       return id
     },
     CREATION_MS,

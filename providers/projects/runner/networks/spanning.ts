@@ -4,6 +4,7 @@ import type { NetworkDefinition } from '../../../networks/engine-networks.ts'
 import type { CopyContext } from '../copy-context.ts'
 import type { ModelNetwork } from '../plan/model.ts'
 import type { ServicePlan, VersionPlan } from '../plan/plan.ts'
+import { withoutNdots } from './resolver-options.ts'
 
 /** Returns the networks of these services that span hosts, by their keys in the Compose file. */
 export function spanningOf(
@@ -52,7 +53,8 @@ export function withNameServer(context: CopyContext, plan: VersionPlan, service:
     context.with.clusterNetworks.get().nameServerOf(network.name),
     service.definition.dns ?? [],
   ].flat()
-  return { ...service, definition: { ...service.definition, dns } }
+  const definition = plan.version.shape.split ? withoutNdots(service.definition) : service.definition
+  return { ...service, definition: { ...definition, dns } }
 }
 
 /** Returns the service with the addresses for one new container. @throws NetworkError, DockerError */

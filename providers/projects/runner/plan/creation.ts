@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { ProjectError } from '../../model/errors.ts'
+import { COPY_STEM_CHARS } from '../../model/groups.ts'
 import { type DataPlace, LABELS } from '../../model/project.ts'
 import { digestOf } from '../folders.ts'
 import type { Model, ModelMount, ModelResource, ModelService } from './model.ts'
@@ -123,7 +124,7 @@ function withUsualNames(
 /** Returns the name that tells this copy of a service from the others. Only the services of a split version have one. */
 function ownNamesOf({ name, definition }: ServicePlan, copyNumber: number | undefined): readonly string[] {
   return copyNumber !== undefined && definition.labels?.[LABELS.partOf]
-    ? [`${name.slice(0, 59)}-${copyNumber}`]
+    ? [`${name.slice(0, COPY_STEM_CHARS)}-${copyNumber}`]
     : []
 }
 

@@ -87,6 +87,7 @@ export interface ModelService {
   readonly secrets?: readonly ModelGrant[]
   readonly configs?: readonly ModelGrant[]
   readonly networks?: Readonly<Record<string, { readonly aliases?: readonly string[] } | null>>
+  readonly dns_opt?: readonly string[]
   readonly links?: readonly string[]
   readonly external_links?: readonly string[]
   readonly volumes_from?: readonly string[]

@@ -6,6 +6,7 @@ import { LABELS } from '../../model/project.ts'
 import type { Version } from '../../model/version.ts'
 import { digestOf, type PlacedFiles } from '../folders.ts'
 import { LINKED } from '../update/stop-first.ts'
+import { linked, withOwnNamesFirst } from './links.ts'
 import type { Model, ModelNetwork, ModelService } from './model.ts'
 import { type DataMount, type MountSources, mountsOf } from './plan-mounts.ts'
 
@@ -110,7 +111,7 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
   const passed = Object.entries(service).filter(([field]) => !CONSUMED.has(field) && !field.startsWith('x-'))
   const definition: ModelService = {
     ...Object.fromEntries(passed),
-    ...linked(name, service, model),
+    ...linked(name, model, version.shape),
     ...(version.shape.split && {
       labels: { ...service.labels, [LABELS.partOf]: version.shape.split.project },
     }),
@@ -130,7 +131,8 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
   const isJoined = Object.values(model.services).some((other) => joinsOf(other).includes(name))
   return {
     name,
-    definition,
+    // These links are not in the digest, so that a new service does not replace the containers of the others.
+    definition: withOwnNamesFirst(definition, model, version.shape),
     data,
     placed,
     inputs: digestOf(
@@ -170,20 +172,6 @@ function joinsOf({
   const spaces = [network_mode, pid, ipc].flatMap((mode) => /^service:(.+)/.exec(mode ?? '')?.[1] ?? [])
   const named = [...volumes_from.filter((from) => !from.startsWith('container:')), ...(networks ? [] : links)]
   return [...new Set([...spaces, ...named.map((entry) => entry.split(':')[0] ?? '')])]
-}
-
-/** Turns `links` into network aliases where possible. An engine link names one container, and breaks when that container is replaced. */
-function linked(name: string, { networks, links }: ModelService, model: Model): Partial<ModelService> {
-  if (networks === undefined) return links === undefined ? {} : { links }
-  const aliases = Object.values(model.services)
-    .flatMap((other) => other.links ?? [])
-    .flatMap((link) => (link.startsWith(`${name}:`) ? [link.slice(name.length + 1)] : []))
-  if (aliases.length === 0) return {}
-  const entries = Object.entries(networks).map(([key, network]) => [
-    key,
-    { ...network, aliases: [...new Set([...(network?.aliases ?? []), ...aliases])] },
-  ])
-  return { networks: Object.fromEntries(entries) }
 }
 
 /** As in Compose, `deploy.restart_policy` beats `restart`. */

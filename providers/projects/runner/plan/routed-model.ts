@@ -1,14 +1,20 @@
+import { readLabels } from '../../../docker/labels/labels.ts'
 import { unpublishedOf } from '../../model/routing.ts'
 import type { ProjectShape } from '../../model/version.ts'
-import { routeLabels } from '../../spec/routes/route-labels.ts'
+import { routeLabels, suffixedName } from '../../spec/routes/route-labels.ts'
 import type { Model, ModelService } from './model.ts'
 
-/** Adds the labels of a version's domains to the model of Compose, and removes the ports that the version does not publish. */
-export function routedModel(model: Model, project: string, { routing }: ProjectShape): Model {
-  if (routing === undefined) return model
+/** Adds the labels of a version's domains and suffixed names to the model of Compose, and removes the ports that the version does not publish. */
+export function routedModel(model: Model, project: string, { routing, names }: ProjectShape): Model {
+  if (routing === undefined && names === undefined) return model
   const services = Object.entries(model.services).map(([name, given]) => {
-    const labels = routeLabels(project, name, routing)
-    const service = withoutPorts(given, unpublishedOf(routing, name))
+    const isRenamed =
+      names?.suffixed.includes(name) && readLabels({ labels: given.labels ?? {}, ports: [] }).service === null
+    const labels = {
+      ...(routing && routeLabels(project, name, routing, names)),
+      ...(isRenamed && { 'constellation.service': suffixedName(project, name) }),
+    }
+    const service = withoutPorts(given, routing ? unpublishedOf(routing, name) : [])
     return [
       name,
       Object.keys(labels).length === 0 ? service : { ...service, labels: { ...service.labels, ...labels } },

@@ -1,10 +1,16 @@
 import { hash } from 'node:crypto'
 import { DOMAIN_ROUTERS } from '../../../traefik/targets/own-objects.ts'
 import type { Routing } from '../../model/routing.ts'
+import type { DistinctNames, ProjectShape } from '../../model/version.ts'
 
 /** Returns the labels that route the domains of a service; none if it has no domain. */
-export function routeLabels(project: string, service: string, { domains }: Routing): Record<string, string> {
-  const prefix = `${service}-${project}`.replace(/[._]/g, '-')
+export function routeLabels(
+  project: string,
+  service: string,
+  { domains }: Routing,
+  names?: DistinctNames,
+): Record<string, string> {
+  const prefix = prefixOf(project, service, names)
   const labels: Record<string, string> = {}
   const routers: string[] = []
   for (const { name, port, balancer } of domains.filter((each) => each.service === service)) {
@@ -18,4 +24,26 @@ export function routeLabels(project: string, service: string, { domains }: Routi
   }
   if (routers.length === 0) return {}
   return { ...labels, 'traefik.enable': 'true', [DOMAIN_ROUTERS]: routers.join() }
+}
+
+/** Lists the load balancers that `routeLabels` generates for a version. */
+export function balancersIn(
+  project: string,
+  { routing, names }: ProjectShape,
+): readonly { readonly service: string; readonly balancer: string }[] {
+  return (routing?.domains ?? [])
+    .filter(({ balancer }) => balancer === undefined)
+    .map(({ service, port }) => ({ service, balancer: `${prefixOf(project, service, names)}-${port}` }))
+}
+
+/** Returns the name of a service whose usual name is taken. It fits into one label of a host name. */
+export function suffixedName(project: string, service: string): string {
+  const words = `${service}-${project}`.slice(0, 54).match(/[a-z0-9]+/gi) ?? []
+  return [...words, hash('sha256', `${project}/${service}`).slice(0, 8)].join('-')
+}
+
+function prefixOf(project: string, service: string, names: DistinctNames | undefined): string {
+  return names?.suffixed.includes(service)
+    ? suffixedName(project, service)
+    : `${service}-${project}`.replace(/[._]/g, '-')
 }

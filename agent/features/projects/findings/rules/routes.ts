@@ -1,0 +1,34 @@
+import type { Project } from '../../../../../providers/projects/model/project.ts'
+import { versionOf } from '../../../../../providers/projects/model/record.ts'
+import { balancersIn } from '../../../../../providers/projects/spec/routes/route-labels.ts'
+import { explained, type Finding } from '../../../../findings/finding.ts'
+import { finding } from '../codes.ts'
+import type { ProjectFacts } from './facts.ts'
+
+type Balancers = ReturnType<typeof balancersIn>
+
+/** Each project is compared with all others, and a record never changes. */
+const BALANCERS = new WeakMap<Project, Balancers>()
+
+/** Reports a load balancer of a project's domains that another service has too. */
+export function mixedVisitors({ project, cluster }: ProjectFacts): readonly Finding[] {
+  for (const { service, balancer } of balancersOf(project))
+    for (const other of cluster.projects) {
+      const rival = balancersOf(other).find(
+        (each) => each.balancer === balancer && (other.name !== project.name || each.service !== service),
+      )
+      if (rival === undefined) continue
+      const texts = explained(
+        `a domain of the project "${project.name}" also leads to another service`,
+        `"${service}" shares the Traefik service "${balancer}" with "${rival.service}" of "${other.name}"`,
+      )
+      return [finding('project-visitors-mixed', { node: null, subject: project.name, ...texts })]
+    }
+  return []
+}
+
+function balancersOf(project: Project): Balancers {
+  if (project.wanted !== 'running' || project.partOf !== undefined) return []
+  const shape = versionOf(project, project.current)?.shape
+  return shape ? BALANCERS.getOrInsertComputed(project, () => balancersIn(project.name, shape)) : []
+}
