@@ -105,7 +105,7 @@ export class EngineNetworks {
   }
 
   /** Lists the containers of a network in any state, without its link. */
-  async membersOf(name: string, signal: AbortSignal): Promise<Omit<Detached, 'aliases'>[]> {
+  async membersOf(name: string, signal: AbortSignal): Promise<Pick<Detached, 'id' | 'address'>[]> {
     const all = await this.#engine.use(signal, (client, abortSignal) =>
       client.listContainers({ all: true, filters: { network: [name] }, abortSignal }),
     )
