@@ -106,9 +106,7 @@ function progressOf({ store, imageCheck }: ProjectsContext, groups: ProjectGroup
     return 'projects.image_check is off, so only `projects outdated --check` finds newer images'
   if (states.includes('exempt')) return 'a label of Watchtower leaves the newer images to a deploy'
   if (states.length === 0) return 'no image comes from a tag in a registry'
-  return states.includes('skipped')
-    ? 'it waits for an image after the skipped one'
-    : 'no newer image is known'
+  return states.includes('skipped') ? 'it waits for an image after the skipped one' : 'no update is known'
 }
 
 function chosen(context: ProjectsContext, only: string | undefined): readonly ProjectGroups[] {
