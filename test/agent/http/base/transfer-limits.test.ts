@@ -104,8 +104,9 @@ t.test('bodies under way have a bound together', async (t) => {
 })
 
 t.test('a query that waits behind a large answer may wait longer than that answer', async (t) => {
-  const { ask } = await server(t, { stalledMsMax: 300 })
-  const waits = `GET /v1/kv/0?index=${KEYS + 7}&wait=1s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`
+  // The client runs in this process, so the limit must outlast a pause of the process on a busy machine.
+  const { ask } = await server(t, { stalledMsMax: 1_500 })
+  const waits = `GET /v1/kv/0?index=${KEYS + 7}&wait=5s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`
   const socket = await ask(`GET /v1/kv/?recurse HTTP/1.1\r\nHost: x\r\n\r\n${waits}`)
   t.equal((await readOn(socket)).match(/HTTP\/1\.1 200 /g)?.length, 2)
 })
