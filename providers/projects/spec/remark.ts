@@ -1,6 +1,7 @@
 import { shorten } from '../../../runtime/text.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { writtenText } from '../../compose/values.ts'
+import type { Amendment } from '../model/amendment.ts'
 import type { NoteTopic } from './note-kinds.ts'
 
 /** Something that the author of a project's files must know. It holds no value of a variable, and no control character. */
@@ -10,6 +11,8 @@ export interface Remark extends Partial<NoteTopic> {
   readonly message: string
   /** What to do about it; "" if there is nothing to do, or the message says it. */
   readonly remedy: string
+  /** Present if other options of `deploy` avoid this refusal. */
+  readonly amendment?: Amendment
 }
 
 const REMARKS_MAX = 100
@@ -21,8 +24,8 @@ export class Remarks {
   readonly notes: Remark[] = []
   readonly #settled = new Set<string>()
 
-  refuse(where: string, message: string, remedy: string): void {
-    this.#add(this.refusals, { where, message, remedy })
+  refuse(where: string, message: string, remedy: string, amendment?: Amendment): void {
+    this.#add(this.refusals, { where, message, remedy, ...(amendment && { amendment }) })
   }
 
   note(

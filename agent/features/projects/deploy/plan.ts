@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { RefusedFor } from '../../../../providers/projects/model/amendment.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { packed } from '../../../../providers/projects/model/packing.ts'
 import { MORE_ADDRESSES, type Project } from '../../../../providers/projects/model/project.ts'
@@ -166,6 +167,8 @@ function changeOf(
       hosts,
     }
   } catch (error) {
+    if (error instanceof RefusedFor)
+      return { refusals: error.causes.map((each) => ({ where: null, ...each })) }
     if (!(error instanceof ProjectError)) throw error
     const { problem, remedy } = adviceOf(error)
     return refusal(problem, remedy)

@@ -69,7 +69,7 @@ export async function analyseWithDomains(
     )
     if (!('message' in route)) return route
     const line = declared?.domains?.value.find(({ value }) => value.name === wish.name)
-    remarks.refuse(route.where || (line?.where ?? ''), route.message, route.remedy)
+    remarks.refuse(route.where || (line?.where ?? ''), route.message, route.remedy, route.amendment)
     return []
   })
   if (domains.length === 0 || domains.length < unlabelled.length) return unrouted()

@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import type { BuildWish } from '../../../../../providers/projects/builds/wish.ts'
+import type { Amendment } from '../../../../../providers/projects/model/amendment.ts'
 import type { Bundle, ImageBuild } from '../../../../../providers/projects/model/version.ts'
 import { SOURCE_NAME } from '../../../../../providers/sources/source.ts'
 import { nullable } from '../../../../http/base/schemas.ts'
@@ -90,10 +91,24 @@ const Confirmation = Type.Object(
   { ...exactly, description: 'Send it with the same request to deploy this plan, or nothing' },
 )
 
+const OptionUses = Type.Array(
+  Type.Object({ option: text('Such as --domain'), value: Type.Optional(Type.String()) }),
+)
+const AmendmentSchema = typed<Amendment>(
+  Type.Partial(
+    Type.Object({
+      add: OptionUses,
+      drop: OptionUses,
+      caveat: text('What was guessed, or what the change costs'),
+    }),
+    { description: 'The change of the options of `constellation deploy` that avoids this refusal' },
+  ),
+)
 const Refusal = Type.Object({
   where: nullable(text('Such as compose.yaml:12')),
   message: Type.String(),
   remedy: Type.String(),
+  amendment: Type.Optional(AmendmentSchema),
 })
 export type Refusal = Static<typeof Refusal>
 
