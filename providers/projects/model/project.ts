@@ -26,6 +26,8 @@ export interface Placement {
   readonly isOnce: boolean
   /** A copy goes back to a preferred host when that returns. */
   readonly failsBack: boolean
+  /** The project's own floating IPv4 address, which lives on the host of its only copy. */
+  readonly address?: string
 }
 
 /** Where a host keeps a data item. */
