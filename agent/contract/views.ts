@@ -10,6 +10,7 @@ import type { DockerReport } from '../../providers/docker/report.ts'
 import type { DockerSource } from '../../providers/docker/source.ts'
 import type { Fence } from '../../providers/guard/fence.ts'
 import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zones.ts'
+import type { PortForwarder } from '../../providers/reach/forwarding/types.ts'
 import type { Copies } from '../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../providers/sources/records.ts'
 import type { TargetReport } from '../../providers/sources/source.ts'
@@ -115,6 +116,8 @@ interface DockerViews {
 interface ProjectViews {
   /** The newer images that people have not been told about. */
   news?: NewsSource
+  /** Carries the clients of forwarded ports to their projects. The first call loads its code. */
+  portForwarder?: () => PortForwarder
   /** The secrets that the projects of this host have given to a container. */
   projectSecrets?: SecretsOf
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */
