@@ -17,6 +17,8 @@ interface ReplaceOptions {
   readonly makeFolder?: boolean
   /** Gets the path of the complete temporary file, and may refuse it by throwing. */
   readonly check?: (temporary: string) => Promise<void>
+  /** Takes the place of the rename. */
+  readonly move?: (temporary: string, path: string) => Promise<void>
 }
 
 type Content = string | Uint8Array | AsyncIterable<Uint8Array>
@@ -72,7 +74,7 @@ async function replace(path: string, content: Content, options: ReplaceOptions):
   try {
     const bytes = await create(temporary, content, options.ownership)
     await options.check?.(temporary)
-    await rename(temporary, path)
+    await (options.move ?? rename)(temporary, path)
     // Windows cannot sync a folder.
     if (process.platform !== 'win32') await syncPath(dirname(path))
     return bytes

@@ -1,5 +1,6 @@
 import { createReadStream, unwatchFile, watchFile } from 'node:fs'
 import { realpath } from 'node:fs/promises'
+import { staleMountWarning } from '../../../runtime/bound-file.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { readUpTo } from '../../../runtime/read.ts'
@@ -13,7 +14,6 @@ import { Following, type FollowOptions } from './follow.ts'
 import { TemplateError } from './language/errors.ts'
 import { TEMPLATE_BYTES_MAX, Template } from './language/template.ts'
 import { Installer, type InstallOptions } from './output/installer.ts'
-import { staleMountOf } from './output/stale-mounts.ts'
 import { type RenderedTemplate, TemplateReader } from './reader.ts'
 
 /** How long a single run waits for an agent that is starting. */
@@ -52,11 +52,9 @@ export async function writeTemplate(
     if (outcome === 'written') io.note(`wrote ${name}${ran}`)
     else if (outcome === 'reloaded') io.note(`${name} was written before${ran}`)
     else if (isFirst) io.note(`${name} is up to date`)
-    const stale = outcome === 'written' || isFirst ? await staleMountOf((await installer.claim()).path) : null
-    if (stale !== null)
-      io.note(
-        `a container has mounted the single file at ${JSON.stringify(stale)}, and still sees an old version; mount the folder of ${name} instead`,
-      )
+    const stale =
+      outcome === 'written' || isFirst ? await staleMountWarning((await installer.claim()).path) : null
+    if (stale !== null) io.note(stale)
     isFirst = false
   }
   const stop = new AbortController()

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { chmod, readFile, realpath, stat } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { type Ownership, replaceFile } from '../../../../runtime/atomic-file.ts'
+import { moveIntoPlace, staleMountWarning } from '../../../../runtime/bound-file.ts'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import type { ClientOptions } from '../../../cli/client-command.ts'
@@ -79,6 +80,10 @@ export async function runExport(
   if (options.json === true) io.writeJson({ id, notAfter, files })
   else io.print(files.map(({ path, isChanged }) => `${isChanged ? 'wrote    ' : 'unchanged'} ${path}`))
   if (files.some(({ isChanged }) => isChanged)) await run(command, io)
+  for (const { path } of files) {
+    const stale = await staleMountWarning(path)
+    if (stale !== null) io.note(`warning: ${stale}`)
+  }
 }
 
 /** This host's configuration names the file. The agent is not asked, or whoever took its port could have root read any file. */
@@ -121,10 +126,14 @@ async function targetOf(path: string, text: string, newMode: number): Promise<Ta
   return { path, text, ownership: { uid, gid, mode }, isChanged }
 }
 
-/** All are on the disk before the first is renamed, so a full disk cannot leave a new key beside an old certificate. */
+/** All are on the disk before the first is moved into place, so a full disk cannot leave a new key beside an old certificate. */
 async function replaceAll([first, ...rest]: readonly Target[]): Promise<void> {
   if (first !== undefined)
-    await replaceFile(first.path, first.text, { ownership: first.ownership, check: () => replaceAll(rest) })
+    await replaceFile(first.path, first.text, {
+      ownership: first.ownership,
+      check: () => replaceAll(rest),
+      move: moveIntoPlace,
+    })
 }
 
 async function run([program, ...args]: readonly string[], io: CliIo): Promise<void> {

@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto'
 import type { Stats } from 'node:fs'
-import { chmod, lchown, readFile, rename, rm } from 'node:fs/promises'
+import { chmod, lchown, readFile, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { exists, type Ownership, replaceFile, syncPath } from '../../../../runtime/atomic-file.ts'
+import { moveIntoPlace } from '../../../../runtime/bound-file.ts'
 import { FileLock } from '../../../../runtime/file-lock.ts'
 import { runUserCommand, type UserCommand } from '../../../../runtime/user-command.ts'
 import { CliError } from '../../../cli/errors.ts'
@@ -76,7 +77,7 @@ export class Installer {
       await write(candidate, content, stats, mode)
       await this.#check(target, signal)
       if (this.#options.command.length > 0) await prepareReturn(target)
-      await rename(candidate, path)
+      await moveIntoPlace(candidate, path)
       await syncPath(dirname(path))
       await this.#reload(target)
       return 'written'
@@ -114,7 +115,7 @@ export class Installer {
     if (failure === null) return confirm(target)
     const [said, name] = [`the command ${failure}`, JSON.stringify(out)]
     if (await exists(target.previous)) {
-      await rename(target.previous, target.path)
+      await moveIntoPlace(target.previous, target.path)
       await syncPath(dirname(target.path))
       // A failed restart leaves the server down until it is started with the old file.
       const again = await this.#run(command, NEVER)

@@ -4,6 +4,7 @@ import t from 'tap'
 import { Value } from 'typebox/value'
 import { ListSchema } from '../../../../agent/features/certificates/manage/list.ts'
 import { ConsensusError } from '../../../../consensus/errors.ts'
+import { bindFile, lacksMounts } from '../../../bind-file.ts'
 import { authority, EXPIRED, inDays, quotesKey, server } from '../../../providers/certificates/import/pki.ts'
 import { runInProcess } from '../../cli/run.ts'
 import { commanded, orderFor } from './commanded.ts'
@@ -161,4 +162,10 @@ t.test('export', async (t) => {
     err: /false failed \(exit code 1\)/,
   })
   t.same(state()[0], [a.pem + a.keyPem, 0o600], 'one file for both')
+
+  await t.test('a container that binds the single file sees the export', { skip: lacksMounts }, async (t) => {
+    const seen = await bindFile(t, cert)
+    t.match(await toFiles(), { code: 0 })
+    t.equal(seen(), a.pem)
+  })
 })

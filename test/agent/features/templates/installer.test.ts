@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { Installer, type InstallOptions } from '../../../../agent/features/templates/output/installer.ts'
+import { bindFile, lacksMounts } from '../../../bind-file.ts'
 import { safety } from '../../../safety.ts'
 import { mountSmallDisk } from '../../../small-disk.ts'
 import { inProcess } from '../../cli/run.ts'
@@ -168,4 +169,14 @@ t.test('options that cannot work are refused before anything is read', async (t)
     [['--example', 'nginx', '--out', 'o'], /only prints/],
   ] as const)
     t.match(await inProcess('template', ...args), { code: 64, err: expected })
+})
+
+t.test('a bound file gets the new text, and the old one back', { skip: lacksMounts }, async (t) => {
+  const { out, install } = setUp(t)
+  await install('a')
+  const seen = await bindFile(t, out)
+  await install('b')
+  t.equal(seen(), 'b')
+  await t.rejects(install('bad'), /the old .* is back/)
+  t.equal(seen(), 'b')
 })
