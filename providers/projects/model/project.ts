@@ -5,6 +5,7 @@ import type { TargetAccess } from './backups/policy.ts'
 import type { StoredBackup } from './backups/tags.ts'
 import type { RolloutAbort } from './diagnosis.ts'
 import type { PoolMoveKind } from './operation.ts'
+import type { PortClaim } from './ports/ranges.ts'
 import type { Release } from './release.ts'
 import type { Standby } from './standby.ts'
 import type { Version } from './version.ts'
@@ -328,6 +329,12 @@ export interface Project {
   readonly declared?: { readonly bundle: string; readonly where: string }
   /** Of the main group. */
   readonly autoUpdate?: AutoUpdate
+  /** The project was first deployed when all members could forward ports, so `--forward auto` is its default. */
+  readonly forwardsByDefault?: true
+  /** The entries of `--forward`: `all`, `none`, or ports such as `53/udp`, perhaps with `auto`. All groups have the same. */
+  readonly forward?: readonly string[]
+  /** Decides between projects that want the same port (`ports/claims.ts`). */
+  readonly portClaims?: readonly PortClaim[]
   readonly standby?: Standby
   /** The pools of a removed project of this name, whose data the restore of a backup replaces. */
   readonly replacedPools?: readonly string[]

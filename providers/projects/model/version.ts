@@ -1,4 +1,5 @@
 import type { CronTimes } from '../../schedules/cron.ts'
+import type { PublishedRange } from './ports/ranges.ts'
 import type { Routing } from './routing.ts'
 import type { SplitShape } from './split.ts'
 
@@ -98,6 +99,10 @@ export interface ServiceShape {
   readonly schedule?: JobSchedule
   /** The fixed ports that it takes on its host, such as `8080/tcp`. */
   readonly ports: readonly string[]
+  /** The same ports in detail. Absent if there is none. It is added later to the versions from before 0.8.0. */
+  readonly published?: readonly PublishedRange[]
+  /** It has `network_mode: host`, so it may listen on ports that the files do not name. */
+  readonly isOnHostNetwork?: true
   /** All that the files mount into it. A `VOLUME` of its image at one of these targets makes no volume. */
   readonly mounts?: readonly MountShape[]
   /** The keys of the volumes and absolute paths that it mounts only read-only. Absent if there is none, and in versions from before 0.8.0. */

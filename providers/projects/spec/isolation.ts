@@ -14,7 +14,11 @@ export function isolated(
   return {
     ...without(shape, 'routing'),
     isolation,
-    services: shape.services.map((service) => ({ ...service, ports: [], isRouted: false })),
+    services: shape.services.map((service) => ({
+      ...without(service, 'published', 'isOnHostNetwork'),
+      ports: [],
+      isRouted: false,
+    })),
     data: shape.data.map((item) => ({
       ...item,
       scope: 'local',

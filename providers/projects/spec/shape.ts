@@ -13,6 +13,7 @@ import { reservationOf } from './memory.ts'
 import { pathBelow, tidy } from './mounts.ts'
 import { reliances } from './neighbours.ts'
 import { printable, quoted, type Remarks } from './remark.ts'
+import { publishedOf } from './routes/published.ts'
 import { checkScheduled, schedulesOf } from './schedules.ts'
 import { grantsWithOwner } from './secrets.ts'
 import type { Shipped } from './shipped.ts'
@@ -81,6 +82,8 @@ export function shapesOf(context: Context, remarks: Remarks): readonly ServiceSh
       isJob: jobs.has(name),
       ...(schedule && { schedule }),
       ports,
+      ...(ports.length > 0 && { published: publishedOf(service, context.loaded) }),
+      ...(service.networkMode === 'host' && { isOnHostNetwork: true as const }),
       mounts,
       ...onlyReadsOf(service, context),
       reliesOn,

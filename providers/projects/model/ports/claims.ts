@@ -1,0 +1,74 @@
+/*
+ * The project that has wanted a port first keeps it, also while it is stopped. A project of an earlier release claims its ports even
+ * before it forwards them, because its clients may already reach them at a floating address that is on its host.
+ */
+
+import { projectOf } from '../groups.ts'
+import type { Project } from '../project.ts'
+import { without } from '../record.ts'
+import { divided, overlaps, type PortClaim } from './ranges.ts'
+import { type PortWish, portWishes } from './wishes.ts'
+
+/** The order of all claims that are older than forwarding. */
+const INHERITED = 0
+/** The order of the first such claim whose project has asked for forwarding. */
+const CONFIRMED = -1
+/** The order of a port that the record does not list, as after a deploy through an agent of an earlier release. */
+const UNLISTED = Number.MAX_SAFE_INTEGER
+
+/** Returns the ports of a record, each with its place in the queue. */
+function rankedWishes(record: Project): readonly (PortWish & PortClaim)[] {
+  const { portClaims: claims = [], forwardsByDefault } = record
+  const otherwise = record.portClaims || forwardsByDefault ? UNLISTED : INHERITED
+  return portWishes(record)
+    .flatMap((wish) => divided(wish, claims))
+    .map((wish) => ({ ...wish, order: claims.find((each) => overlaps(each, wish))?.order ?? otherwise }))
+}
+
+/** Returns the ports that a record claims now. A project whose first deploy has failed claims none. */
+export function claimsOf(record: Project): readonly (PortWish & PortClaim)[] {
+  if (record.current === null && record.rollout === null && record.move === null) return []
+  return rankedWishes(record).filter(isClaimed)
+}
+
+/**
+ * Records the claims of a record whose versions or options have changed. The ports that its project did not claim before join the end
+ * of the queue.
+ * @param before all records before the change
+ */
+export function withPortClaims(next: Project, before: readonly Project[]): Project {
+  const wishes = portWishes(next).filter(isClaimed)
+  if (wishes.length === 0) return without(next, 'portClaims')
+  const isOwn = (record: Project): boolean => projectOf(record) === projectOf(next)
+  const own = before
+    .filter(isOwn)
+    .flatMap(claimsOf)
+    .filter(({ order }) => order !== UNLISTED)
+  const others = before.filter((record) => !isOwn(record)).flatMap(claimsOf)
+  const orders = before.flatMap(({ portClaims = [] }) => portClaims.map(({ order }) => order))
+  const end = orders.reduce((a, b) => Math.max(a, b), INHERITED) + 1
+  const portClaims = wishes
+    .flatMap((wish) => divided(wish, own))
+    .map((wish): PortClaim => {
+      const { protocol, first, last, cause } = wish
+      const order = own.find((each) => overlaps(each, wish))?.order ?? end
+      const isFirst = !others.some((each) => each.order === CONFIRMED && overlaps(each, wish))
+      return {
+        protocol,
+        first,
+        last,
+        order: order === INHERITED && cause === null && isFirst ? CONFIRMED : order,
+      }
+    })
+  // A deploy that changes nothing must leave the record as it is.
+  const implied = claimsOf(next)
+  const isSame = portClaims.every((claim) => {
+    const known = implied.filter((each) => overlaps(each, claim))
+    return known.length > 0 && known.every(({ order }) => order === claim.order)
+  })
+  return isSame ? next : { ...next, portClaims }
+}
+
+function isClaimed({ cause }: PortWish): boolean {
+  return cause === null || cause === 'existing' || cause === 'unread'
+}

@@ -1,0 +1,108 @@
+/* The one decision about published ports. The hosts that forward, the plan, `what-if` and the findings all read it. */
+
+import { compareText } from '../../../../runtime/text.ts'
+import { isPublic } from '../../../node-facts/addresses.ts'
+import type { Project } from '../project.ts'
+import { versionOf } from '../record.ts'
+import { claimsOf } from './claims.ts'
+import { divided, overlaps, type PortRange, sizeOf } from './ranges.ts'
+import { type OwnCause, type PortWish, portWishes } from './wishes.ts'
+
+/**
+ * Why a port is not forwarded at every floating address. Besides the record's own reasons:
+ * - `no-address`: the cluster has no floating address. `public`: a public one forwards only on request.
+ * - `taken`: another project was first. `stopped`: the project does not run.
+ */
+export type PortCause = OwnCause | 'no-address' | 'public' | 'taken' | 'stopped'
+
+/** What becomes of some published ports. */
+export interface PortFate extends Omit<PortWish, 'cause'> {
+  /** The name of the record, which may be a group. */
+  readonly record: string
+  /** The floating addresses that forward the ports. */
+  readonly addresses: readonly string[]
+  /** Null if all floating addresses forward them. */
+  readonly cause: PortCause | null
+  /** The other record that has these ports at the floating addresses. */
+  readonly takenBy?: string
+}
+
+/** One port that floating addresses forward. */
+export interface ForwardedPort extends Pick<PortFate, 'service' | 'protocol' | 'addresses'> {
+  /** The name of the record. */
+  readonly project: string
+  /** The published port. */
+  readonly port: number
+}
+
+/**
+ * Decides for each fixed port of each record at which floating addresses it is forwarded, or why it is not. No port is forwarded to two records.
+ * @param addresses the setting `lb.address`
+ */
+export function portFates(records: Iterable<Project>, addresses: readonly string[]): readonly PortFate[] {
+  const all = [...records]
+  const queue = all
+    .flatMap((record) =>
+      claimsOf(record).map((claim) => ({ ...claim, record, isIdle: claim.cause !== null })),
+    )
+    .sort(
+      (a, b) =>
+        a.order - b.order ||
+        Number(a.isIdle) - Number(b.isIdle) ||
+        Number(isGivenUp(a.record, a)) - Number(isGivenUp(b.record, b)) ||
+        compareText(a.record.name, b.record.name),
+    )
+  const inner = addresses.filter((address) => !isPublic(address, 4))
+  const fateOf = (record: Project, wish: PortWish): PortFate => {
+    const first = queue.find((claim) => overlaps(claim, wish))
+    const isTaken =
+      first !== undefined &&
+      first.record !== record &&
+      addresses.length > 0 &&
+      (wish.cause === null || !first.isIdle)
+    const fate = {
+      ...wish,
+      record: record.name,
+      addresses: [],
+      ...(isTaken && { takenBy: first.record.name }),
+    }
+    if (wish.cause !== null) return fate
+    if (addresses.length === 0) return { ...fate, cause: 'no-address' }
+    if (isTaken) return { ...fate, cause: 'taken' }
+    if (first === undefined || record.wanted !== 'running') return { ...fate, cause: 'stopped' }
+    const allowed = wish.isRequested ? addresses : inner
+    return { ...fate, addresses: allowed, cause: allowed.length < addresses.length ? 'public' : null }
+  }
+  return all.flatMap((record) =>
+    portWishes(record)
+      .flatMap((wish) => divided(wish, queue))
+      .map((wish) => fateOf(record, wish)),
+  )
+}
+
+/** Lists the ports that `portFates` forwards, one by one. */
+export function forwardedPorts(
+  records: Iterable<Project>,
+  floating: readonly string[],
+): readonly ForwardedPort[] {
+  return portFates(records, floating)
+    .filter(({ addresses }) => addresses.length > 0)
+    .flatMap((fate) => {
+      const { record: project, service, protocol, addresses, first } = fate
+      return Array.from({ length: sizeOf(fate) }, (_, at) => ({
+        project,
+        service,
+        protocol,
+        port: first + at,
+        addresses,
+      }))
+    })
+}
+
+/** Tells whether the version that hosts are changing to lacks a port, as when its service passes to another group. */
+function isGivenUp(record: Project, range: PortRange): boolean {
+  const { rollout, current } = record
+  const isAhead = rollout?.step === 'updating' || rollout?.step === 'waiting'
+  const { services = [] } = versionOf(record, isAhead ? rollout.to : current)?.shape ?? {}
+  return !services.some(({ published }) => published?.some((each) => overlaps(each, range)))
+}

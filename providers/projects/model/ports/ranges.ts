@@ -1,0 +1,61 @@
+/** Consecutive ports of a host. A single port has the same `first` and `last`. */
+export interface PortRange {
+  readonly protocol: 'tcp' | 'udp'
+  readonly first: number
+  readonly last: number
+}
+
+/** Fixed ports that a service publishes. */
+export interface PublishedRange extends PortRange {
+  /** The port in the container to which `first` leads. */
+  readonly target: number
+  /** The ports are published only on this address of the host. */
+  readonly boundTo?: string
+  /** An HTTP route leads to the same port of the container. */
+  readonly isRouted?: true
+}
+
+/** A project's place in the queue for some ports of the floating addresses. The lowest `order` has them. */
+export interface PortClaim extends PortRange {
+  readonly order: number
+}
+
+/** Reads `25/tcp` or `6000-6010/udp`. Without a protocol it returns a range for each protocol, and for any other text none. */
+export function parseRanges(text: string): readonly PortRange[] {
+  const [, from, to = from, named] = /^(\d{1,5})(?:-(\d{1,5}))?(?:\/(tcp|udp))?$/.exec(text) ?? []
+  const [first, last] = [Number(from), Number(to)]
+  if (!(first >= 1 && first <= last && last <= 65_535)) return []
+  return (['tcp', 'udp'] as const)
+    .filter((protocol) => protocol === (named ?? protocol))
+    .map((protocol) => ({ protocol, first, last }))
+}
+
+/** Writes a range as `parseRanges` reads it. */
+export function rangeText({ protocol, first, last }: PortRange): string {
+  return `${first === last ? first : `${first}-${last}`}/${protocol}`
+}
+
+/** Tells whether two ranges have a port in common. */
+export function overlaps(a: PortRange, b: PortRange): boolean {
+  return a.protocol === b.protocol && a.first <= b.last && b.first <= a.last
+}
+
+/** Counts the ports of a range. */
+export function sizeOf({ first, last }: PortRange): number {
+  return last - first + 1
+}
+
+/** Divides a range so that each part is either inside or outside each of the other ranges. */
+export function divided<Range extends PublishedRange>(range: Range, others: readonly PortRange[]): Range[] {
+  const edges = others
+    .filter((other) => overlaps(range, other))
+    .flatMap(({ first, last }) => [first, last + 1])
+    .filter((port) => port > range.first && port <= range.last)
+  const starts = [...new Set([range.first, ...edges])].sort((a, b) => a - b)
+  return starts.map((first, at) => ({
+    ...range,
+    first,
+    last: (starts[at + 1] ?? range.last + 1) - 1,
+    target: range.target + first - range.first,
+  }))
+}

@@ -1,0 +1,136 @@
+/* Which ports a record wants at the floating addresses, whatever other projects want. */
+
+import type { Project } from '../project.ts'
+import { isRemoved, liveVersions } from '../record.ts'
+import { divided, overlaps, type PortRange, type PublishedRange, parseRanges, sizeOf } from './ranges.ts'
+
+/** Each forwarded port costs a socket and a firewall rule on the hosts that can take a floating address. */
+export const FORWARDED_PORTS_MAX = 1024
+
+/** The ports of Traefik and of the agent. */
+const CLUSTER_PORTS = ['80/tcp', '443', '7946/tcp', '8500/tcp', '8515', '8580/tcp', '8600'].flatMap(
+  parseRanges,
+)
+/** SMTP and LMTP servers relay for private addresses. POP, IMAP and Sieve servers accept plain passwords from them, and ban by address. */
+const MAIL_PORTS = [24, 25, 110, 143, 465, 587, 993, 995, 2525, 4190].flatMap((port) =>
+  parseRanges(`${port}/tcp`),
+)
+const DNS_PORTS = ['53', '853'].flatMap(parseRanges)
+
+/**
+ * Why a record does not want a port forwarded:
+ * - `unread`: an earlier release has stored the version, without the addresses of its ports.
+ * - `bound`: the port is published on one address. `host-network`: the program itself listens on the host.
+ * - `own-address`: the port answers at the project's own address. `cluster`: Traefik or the agent uses it.
+ * - `declined`: `--forward` leaves it out. `too-many`: it exceeds `FORWARDED_PORTS_MAX`.
+ * - `existing`, `mail`, `dns`: the port is forwarded only on request.
+ */
+export type OwnCause =
+  | 'unread'
+  | 'bound'
+  | 'host-network'
+  | 'own-address'
+  | 'cluster'
+  | 'declined'
+  | 'too-many'
+  | 'existing'
+  | 'mail'
+  | 'dns'
+
+/** Published ports that a record treats alike. */
+export interface PortWish extends PublishedRange {
+  readonly service: string
+  /** Null if the record wants the ports forwarded. */
+  readonly cause: OwnCause | null
+  /** `--forward` names the ports, or is `all`. */
+  readonly isRequested: boolean
+  /** The kind of server that usually listens here, if such a server trusts clients with private addresses. */
+  readonly risk: 'mail' | 'dns' | null
+}
+
+type ServiceRange = PublishedRange & Pick<PortWish, 'service' | 'cause'>
+
+/** Returns the fixed ports of a record in ascending order, each port once. During a rollout, both versions count. */
+export function portWishes(record: Project): readonly PortWish[] {
+  if (isRemoved(record)) return []
+  const published = publishedBy(record)
+  const edges = [
+    ...published,
+    ...CLUSTER_PORTS,
+    ...(record.forward ?? []).flatMap(parseRanges),
+    ...published.flatMap((range) => onEitherSide(range, [...MAIL_PORTS, ...DNS_PORTS])),
+  ]
+  const parts = published.flatMap((range) => divided(range, edges)).map((part) => wishOf(record, part))
+  // A port that is published twice is as open as its widest binding, and as risky as its riskiest target.
+  const weight = ({ boundTo, risk }: PortWish): number => (boundTo ? 0 : risk ? 2 : 1)
+  const distinct = new Map(
+    parts.sort((a, b) => weight(a) - weight(b)).map((part) => [`${part.first}/${part.protocol}`, part]),
+  )
+  return bounded([...distinct.values()]).sort((a, b) => a.first - b.first || (a.protocol === 'tcp' ? -1 : 1))
+}
+
+/** Tells the host of a copy whether it may accept forwarded traffic for a published port. */
+export function mayForward(record: Project, port: number, protocol: PortRange['protocol']): boolean {
+  const asked = { protocol, first: port, last: port }
+  return portWishes(record).some((wish) => wish.cause === null && overlaps(wish, asked))
+}
+
+/** Returns the value of `--forward` that is in force; undefined for a project of an earlier release that has none. */
+export function forwardOf({ forward, forwardsByDefault }: Project): readonly string[] | undefined {
+  return forward ?? (forwardsByDefault && ['auto'])
+}
+
+function publishedBy(record: Project): readonly ServiceRange[] {
+  return liveVersions(record)
+    .flatMap(({ shape }) => shape.services)
+    .filter(({ isJob }) => !isJob)
+    .flatMap(({ name: service, ports, published, isOnHostNetwork }): ServiceRange[] =>
+      published === undefined
+        ? ports
+            .flatMap(parseRanges)
+            .map((range) => ({ ...range, target: range.first, service, cause: 'unread' }))
+        : published.map((range) => ({ ...range, service, cause: isOnHostNetwork ? 'host-network' : null })),
+    )
+}
+
+/** Returns the host's ports in a range that have one of these numbers, on the host or in the container. */
+function onEitherSide(range: PublishedRange, ports: readonly PortRange[]): readonly PortRange[] {
+  const shift = range.first - range.target
+  const shifted = ports.map((port) => ({ ...port, first: port.first + shift, last: port.last + shift }))
+  return [...ports, ...shifted].filter((port) => overlaps(range, port))
+}
+
+function wishOf(record: Project, range: ServiceRange): PortWish {
+  const { forward = [] } = record
+  const has = (ports: readonly PortRange[]): boolean => onEitherSide(range, ports).length > 0
+  const wish: PortWish = {
+    ...range,
+    isRequested:
+      forward.includes('all') || forward.flatMap(parseRanges).some((each) => overlaps(each, range)),
+    risk: has(MAIL_PORTS) ? 'mail' : has(DNS_PORTS) ? 'dns' : null,
+  }
+  return { ...wish, cause: causeOf(record, wish) }
+}
+
+function causeOf(record: Project, wish: PortWish): OwnCause | null {
+  const { address } = record.placement
+  if (wish.boundTo !== undefined && wish.boundTo !== address) return 'bound'
+  if (address !== undefined) return 'own-address'
+  if (CLUSTER_PORTS.some((port) => overlaps(port, wish))) return 'cluster'
+  if (wish.cause !== null || wish.isRequested) return wish.cause
+  const forward = forwardOf(record)
+  if (forward === undefined) return 'existing'
+  return forward.includes('auto') ? wish.risk : 'declined'
+}
+
+/** Leaves out the longest ranges, so that a range for media does not displace a single port. */
+function bounded(wishes: readonly PortWish[]): PortWish[] {
+  let count = 0
+  return wishes
+    .toSorted((a, b) => sizeOf(a) - sizeOf(b))
+    .map((wish): PortWish => {
+      if (wish.cause !== null) return wish
+      count += sizeOf(wish)
+      return count > FORWARDED_PORTS_MAX ? { ...wish, cause: 'too-many' } : wish
+    })
+}

@@ -1,0 +1,52 @@
+import type { Tree } from '../../../compose/tree.ts'
+import { fieldOf, itemsOf, scalarText } from '../../../compose/values.ts'
+import { divided, type PublishedRange, parseRanges } from '../../model/ports/ranges.ts'
+import type { LoadedProject, LoadedService } from '../load.ts'
+import { balancersOf, isHidden } from './own-labels.ts'
+import { portsIn } from './web-ports.ts'
+
+/** Describes the fixed ports of a service, for the decision which of them are forwarded. */
+export function publishedOf(service: LoadedService, { services }: LoadedProject): readonly PublishedRange[] {
+  const routed = [...services.values()]
+    .filter((each) => (each === service || each.networkMode === `service:${service.name}`) && !isHidden(each))
+    .flatMap((each) => [...balancersOf(each).keys()].filter((port) => port !== null))
+  return itemsOf(fieldOf(service.tree, 'ports'))
+    .flatMap((item) => rangeOf(item, service.networkMode === 'host'))
+    .flatMap((range) =>
+      divided(
+        range,
+        routed.flatMap((port) => parseRanges(`${port - range.target + range.first}/tcp`)),
+      ),
+    )
+    .map((range) =>
+      range.protocol === 'tcp' && routed.includes(range.target) ? { ...range, isRouted: true } : range,
+    )
+}
+
+/** Docker ignores the ports of a container in the host's network, but they tell which ports its program takes. */
+function rangeOf(item: Tree, isOnHostNetwork: boolean): readonly PublishedRange[] {
+  const ports = portsIn(item)
+  if (ports[0] === undefined) return longRangeOf(item)
+  const { protocol, target, published, publishedLast, hostIp } = ports[0]
+  const from = (first: number) => ({ protocol, first, last: first + ports.length - 1, target })
+  if (isOnHostNetwork) return [from(target)]
+  return published === null || published !== publishedLast
+    ? []
+    : [{ ...from(published), ...bindingOf(hostIp) }]
+}
+
+/** Reads a range that is too long for the reader of Compose files, which lists each port. */
+function longRangeOf(item: Tree): readonly PublishedRange[] {
+  const [, hostIp = '', ports, target, protocol = 'tcp'] =
+    /^(?:(.*):)?(\d+-\d+):(\d+)-\d+(?:\/(\w+))?$/.exec(scalarText(item).toLowerCase()) ?? []
+  return parseRanges(`${ports}/${protocol}`).map((range) => ({
+    ...range,
+    target: Number(target),
+    ...bindingOf(hostIp),
+  }))
+}
+
+/** Floating addresses are IPv4, so `::` counts as one address. */
+function bindingOf(hostIp: string): Pick<PublishedRange, 'boundTo'> {
+  return hostIp === '' || hostIp === '0.0.0.0' ? {} : { boundTo: hostIp }
+}
