@@ -9,6 +9,7 @@ import type { DockerEngine } from '../../providers/docker/engine/docker-engine.t
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { DockerSource } from '../../providers/docker/source.ts'
 import type { Fence } from '../../providers/guard/fence.ts'
+import type { ForwardedPort } from '../../providers/projects/model/ports/fates.ts'
 import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zones.ts'
 import type { PortForwarder } from '../../providers/reach/forwarding/types.ts'
 import type { Copies } from '../../providers/sources/copies.ts'
@@ -118,6 +119,11 @@ interface ProjectViews {
   news?: NewsSource
   /** Carries the clients of forwarded ports to their projects. The first call loads its code. */
   portForwarder?: () => PortForwarder
+  /** The ports of projects that these floating addresses forward. `onChange` returns the function that ends the listening. */
+  forwardedPorts?: {
+    list(addresses: readonly string[]): Promise<readonly ForwardedPort[]>
+    onChange(listener: () => void): () => void
+  }
   /** The secrets that the projects of this host have given to a container. */
   projectSecrets?: SecretsOf
   /** The projects that a node still serves and that are about to leave it. A drain waits for them. */

@@ -40,6 +40,14 @@ export function setUp(host: Host<ProjectsOptions>): void {
           .flatMap((each) => (sourcesOf(each).includes(source) ? [each.partOf ?? each.name] : [])),
       ),
     ].sort()
+  host.views.forwardedPorts = {
+    async list(addresses) {
+      if (store.projects.values.size === 0) return []
+      const { forwardedPorts } = await import('../../../providers/projects/model/ports/fates.ts')
+      return forwardedPorts(store.projects.values.values(), addresses)
+    },
+    onChange: (listener) => store.onChange(listener),
+  }
   const scheduling = setUpScheduling(host, store, (lease, signal) => [
     followModule().followLoop(host, { ...context, connectBuilder: images.connectBuilder }, lease, signal),
     canaryModule().canaryLoop(host, context, lease, CANARY_REPORT),
