@@ -11,7 +11,7 @@ import type { DockerSource } from '../../providers/docker/source.ts'
 import type { Fence } from '../../providers/guard/fence.ts'
 import type { ForwardedPort } from '../../providers/projects/model/ports/fates.ts'
 import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zones.ts'
-import type { PortForwarder } from '../../providers/reach/forwarding/types.ts'
+import type { PortForwarder, ProjectPorts } from '../../providers/reach/forwarding/types.ts'
 import type { Copies } from '../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../providers/sources/records.ts'
 import type { TargetReport } from '../../providers/sources/source.ts'
@@ -117,8 +117,8 @@ interface DockerViews {
 interface ProjectViews {
   /** The newer images that people have not been told about. */
   news?: NewsSource
-  /** Carries the clients of forwarded ports to their projects. The first call loads its code. */
-  portForwarder?: () => PortForwarder
+  /** Which ports the projects forward, and where they run. */
+  projectPorts?: () => ProjectPorts
   /** The ports of projects that these floating addresses forward. `onChange` returns the function that ends the listening. */
   forwardedPorts?: {
     list(addresses: readonly string[]): Promise<readonly ForwardedPort[]>
@@ -203,6 +203,8 @@ interface SourceViews {
 interface ReachViews {
   /** What DNS answers below `any`. */
   proxyNames?: ProxyNames
+  /** Carries the clients of forwarded ports to their projects. The first call loads its code. */
+  portForwarder?: () => PortForwarder
   /** Whether only tunnels lead to an instance of this node, and none of them has an open connection. */
   isInstanceIdle?: (instance: string) => boolean
 }

@@ -43,8 +43,13 @@ export interface DescriptorShares {
   readonly httpClients: number
   readonly dnsClients: number
   readonly checks: { readonly quickMax: number; readonly slowMax: number }
-  /** For the bytes of other programs: connections and relayed ones, which take two each, and listeners of each of two kinds. */
-  readonly carried: { readonly connections: number; readonly relayed: number; readonly listeners: number }
+  /** For the bytes of other programs: connections and relayed ones, which take two each, listeners of each of two kinds, and UDP flows. */
+  readonly carried: {
+    readonly connections: number
+    readonly relayed: number
+    readonly listeners: number
+    readonly flows: number
+  }
 }
 
 /**
@@ -75,6 +80,7 @@ export function shareDescriptors(
       connections: Math.ceil(carried / 4),
       relayed: Math.ceil(carried / 24),
       listeners: Math.ceil(carried / 6),
+      flows: Math.ceil(carried / 12),
     },
   }
 }

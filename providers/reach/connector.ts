@@ -46,7 +46,7 @@ export class Connector {
    * @throws ReachError `RCH_BUSY`, `RCH_FORBIDDEN`, `RCH_REFUSED` or `RCH_UNREACHABLE`; the reason of the signal
    */
   async connect(
-    service: ServiceInstance,
+    service: Pick<ServiceInstance, 'name' | 'tags' | 'labels'>,
     target: HostPort,
     node: NodeRecord,
     signal: AbortSignal,

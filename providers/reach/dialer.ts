@@ -86,15 +86,7 @@ export class CopyDialer {
     containerPort = mainPort(copy.service),
   ): Promise<Upstream> {
     const { clock, metrics } = this.#with
-    const startMs = clock.now()
-    try {
-      const upstream = await this.#dial(copy, containerPort, signal)
-      metrics.connected('caller', clock.now() - startMs)
-      return upstream
-    } catch (error) {
-      metrics.failed('caller', error)
-      throw error
-    }
+    return await metrics.attempt(clock, () => this.#dial(copy, containerPort, signal))
   }
 
   async #dial(copy: ServiceCopy, containerPort: number, signal: AbortSignal): Promise<Upstream> {

@@ -1,4 +1,5 @@
 import type { Counter, Gauge, Registry } from 'prom-client'
+import type { Timers } from '../../runtime/clock.ts'
 import { MetricGroup } from '../../runtime/metrics.ts'
 import { codeOf } from './errors.ts'
 import type { TrafficUsage } from './usage.ts'
@@ -23,6 +24,18 @@ export class ReachMetrics {
     group.readCounters('bytes_total', 'Bytes that this agent has carried.', ['direction'], () =>
       Object.entries(usage.bytes),
     )
+    group.readGauge('flows', 'UDP flows that this agent carries.', () => usage.flows)
+    group.readGauge(
+      'datagram_bytes',
+      'Bytes of UDP datagrams that wait to be sent.',
+      () => usage.datagramBytes,
+    )
+    group.readCounters(
+      'datagrams_total',
+      'UDP datagrams: `carried`, `dropped` on a congested or broken way, or `refused` at the limit of flows.',
+      ['result'],
+      () => Object.entries(usage.datagrams),
+    )
     group.readGauges(
       'listeners',
       'Local addresses: `open`, or `failed` if the agent cannot listen there.',
@@ -44,6 +57,19 @@ export class ReachMetrics {
       'Time until a copy has accepted a connection.',
       [0.001, 0.005, 0.025, 0.1, 0.4, 1, 5],
     )
+  }
+
+  /** Runs an attempt of a caller, and counts its result. */
+  async attempt<T>(clock: Pick<Timers, 'now'>, connect: () => Promise<T>): Promise<T> {
+    const startMs = clock.now()
+    try {
+      const connected = await connect()
+      this.connected('caller', clock.now() - startMs)
+      return connected
+    } catch (error) {
+      this.failed('caller', error)
+      throw error
+    }
   }
 
   /** Counts an attempt that has succeeded. A caller tells how long it took. */

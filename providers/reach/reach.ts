@@ -37,6 +37,8 @@
  * 3. `any/connection.ts` tries copies until one accepts. The dialer uses the tunnel of a copy if there is one, and otherwise
  *    connects directly.
  *
+ * The published TCP and UDP ports of projects use carriers too, as `forwarding/forwarding.ts` explains.
+ *
  * Settings, findings, the `reach` command and the wiring are in `agent/features/reach`.
  */
 
@@ -47,10 +49,14 @@ import type { LocalRecord } from '../../discovery/catalog/local-record.ts'
 import type { Catalog } from '../../discovery/catalog/types.ts'
 import type { HostPort } from '../../discovery/host-port.ts'
 import type { Membership } from '../../discovery/membership/types.ts'
-import type { Mesh } from '../../discovery/mesh/types.ts'
+import type { Mesh, PeerId } from '../../discovery/mesh/types.ts'
 import type { Timers } from '../../runtime/clock.ts'
+import { onFirstUse } from '../../runtime/on-first-use.ts'
+import type { StreamOpener } from './bytes/carrier.ts'
 import { Connector } from './connector.ts'
 import { CopyDialer } from './dialer.ts'
+import type { Forwarding } from './forwarding/forwarding.ts'
+import type { ProjectPorts } from './forwarding/types.ts'
 import { HostBridges } from './host-bridges.ts'
 import { type ContainerCheck, LocalListeners } from './listeners.ts'
 import { ReachMetrics } from './metrics.ts'
@@ -63,12 +69,21 @@ import { TunnelListeners } from './tunnels/tunnel-listeners.ts'
 import { TunnelServer } from './tunnels/tunnel-server.ts'
 import { TrafficUsage } from './usage.ts'
 
+const forwardingModule = onFirstUse<typeof import('./forwarding/forwarding.ts')>(
+  import.meta,
+  './forwarding/forwarding.ts',
+)
+
 /** What {@link Reach} works with. */
 export interface ReachCollaborators {
   readonly owner: () => TunnelOwner
   readonly options: () => ReachOptions
   /** How many listeners of each kind the limit of open files allows. */
   readonly listenersMax?: number
+  /** How many UDP flows it allows. */
+  readonly flowsMax?: number
+  /** It is called once, when a port is first forwarded. */
+  readonly projectPorts: () => ProjectPorts
   readonly mesh: Pick<Mesh, 'id' | 'sockets'>
   readonly membership: Pick<Membership, 'get' | 'local' | 'rttMs' | 'onChange'>
   readonly catalog: Pick<Catalog, 'indexOf' | 'nodes' | 'instances' | 'onChange'>
@@ -93,6 +108,9 @@ export class Reach {
   readonly #tunnelListeners: TunnelListeners
   readonly #own: OwnTunnels
   readonly #amendAgain: () => void
+  readonly #flowCarriers: Carriers
+  readonly #createForwarding: () => Forwarding
+  #forwarding: Forwarding | undefined
   #subscriptions: readonly (() => void)[] = []
   #isDue = false
 
@@ -113,7 +131,16 @@ export class Reach {
     this.traffic = traffic
     this.tunnelServer = tunnelServer
     this.listeners = new LocalListeners({ ...shared, bridges: new HostBridges(clock) })
-    this.carriers = new Carriers({ ...shared, openerFor: (from) => tunnelServer.openerFor(from) })
+    this.carriers = new Carriers({ ...shared, openerFor: (from) => this.#openerFor(from) })
+    const acceptFlow: StreamOpener = (request, stream) => this.forwarding().acceptFlow(request, stream)
+    // With their own usage, the windows of flows take nothing from those of connections.
+    this.#flowCarriers = new Carriers(
+      { ...shared, usage: new TrafficUsage(), openerFor: () => acceptFlow },
+      'flows/1',
+    )
+    const carriers = { tcp: this.carriers, udp: this.#flowCarriers }
+    this.#createForwarding = () =>
+      new (forwardingModule().Forwarding)({ ...shared, carriers, ports: collaborators.projectPorts() })
     this.dialer = new CopyDialer(
       { id: mesh.id, name: owner().name },
       { ...shared, tunnelServer, carriers: this.carriers },
@@ -126,6 +153,7 @@ export class Reach {
   async start(): Promise<void> {
     const { catalog, local } = this.#with
     this.carriers.start()
+    this.#flowCarriers.start()
     this.#subscriptions = [
       catalog.onChange({ kind: 'services' }, () => this.#updateSoon()),
       local.onChange(() => this.tunnelServer.review()),
@@ -141,12 +169,28 @@ export class Reach {
     this.listeners.stop()
     await this.traffic.stop()
     this.carriers.stop()
+    this.#flowCarriers.stop()
+    this.#forwarding?.stop()
+  }
+
+  /** Returns what carries the forwarded ports of projects. The first call loads its code. */
+  forwarding(): Forwarding {
+    this.#forwarding ??= this.#createForwarding()
+    return this.#forwarding
   }
 
   /** Applies the options that are in force. */
   reconfigure(): void {
     this.#amendAgain()
     this.#updateSoon()
+  }
+
+  #openerFor(from: PeerId): StreamOpener {
+    const openTunnel = this.tunnelServer.openerFor(from)
+    return (request, stream) =>
+      'project' in Object(request)
+        ? this.forwarding().acceptConnection(request, stream)
+        : openTunnel(request, stream)
   }
 
   /** Updates the tunnels within this turn of the event loop, so that a listener exists before Traefik reads its address. */

@@ -57,6 +57,28 @@ export class CarriedTraffic {
     client.once('close', () => usage.connections--)
   }
 
+  /**
+   * Admits a stream from another agent and connects to the program. Resolves with the function that joins the two. The caller sets
+   * the time limit, by resetting its stream. @throws ReachError
+   */
+  async accept(stream: Duplex, connect: (signal: AbortSignal) => Promise<Upstream>): Promise<() => void> {
+    const { metrics } = this.#with
+    const gone = new AbortController()
+    const abort = (): void => gone.abort()
+    stream.once('close', abort)
+    try {
+      this.admit(stream)
+      const upstream = await connect(gone.signal)
+      metrics.connected('owner')
+      return () => void upstream.join(stream)
+    } catch (error) {
+      metrics.failed('owner', error)
+      throw error
+    } finally {
+      stream.off('close', abort)
+    }
+  }
+
   /** Notes that the quota of a service, or with null a bound of the agent, turns a client away. Answers the error for it. */
   busy(service: string | null, message: string): ReachError {
     if (!this.#busyAtMs.has(service)) this.latelyBusy()

@@ -6,6 +6,12 @@ export class TrafficUsage {
   bufferedBytes = 0
   /** The number of streams whose window has grown beyond its initial size. */
   wideStreams = 0
+  /** The number of UDP flows. */
+  flows = 0
+  /** The bytes of the datagrams that wait to be sent. */
+  datagramBytes = 0
+  /** All datagrams so far, by what became of them. */
+  readonly datagrams = { carried: 0, dropped: 0, refused: 0 }
   /** All bytes carried so far, by direction. */
   readonly bytes = { to_service: 0, from_service: 0 }
 }

@@ -25,6 +25,10 @@ const followModule = onFirstUse<typeof import('./following/follow.ts')>(import.m
 const updatesModule = onFirstUse<typeof import('./updates/loops.ts')>(import.meta, './updates/loops.ts')
 const runningModule = onFirstUse<typeof import('./wiring/running.ts')>(import.meta, './wiring/running.ts')
 const canaryModule = onFirstUse<typeof import('./canary/loop.ts')>(import.meta, './canary/loop.ts')
+const projectPortsModule = onFirstUse<typeof import('./wiring/project-ports.ts')>(
+  import.meta,
+  './wiring/project-ports.ts',
+)
 
 const CANARY_REPORT = 'project-canaries'
 
@@ -91,6 +95,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
       return (await import('./wiring/shutdown.ts')).projectsAtShutdown(host.node, { ...parts, tell })
     }
   }
+  host.views.projectPorts = () => projectPortsModule().projectPorts(host, store)
   setUpJobs(host, context, runner)
   setUpExec(host, context, runner, ownBackups && (() => ownBackups().host))
   setUpFigures(host, context, data.ownPools)

@@ -32,12 +32,18 @@ export function setUp(host: Host<ReachConfig>): void {
     options: () => options,
     admitsContainer: (address, service) => admission.admits(address, service),
     listenersMax: carried.listeners,
+    flowsMax: carried.flows,
+    projectPorts: () => {
+      if (views.projectPorts === undefined) throw new Error('forwarded ports need the records of projects')
+      return views.projectPorts()
+    },
     catalog: catalog.store,
     local: catalog.local,
     containerPlace: (instance, port) => views.containerPlace?.(instance, port) ?? null,
   })
   const proxy = anyProxy(host, reach, () => options)
   views.proxyNames = proxy
+  views.portForwarder = () => reach.forwarding()
   views.isInstanceIdle = (instance) => reach.tunnelServer.isIdle(instance)
   host.onConfig(() => {
     options = read()

@@ -27,8 +27,6 @@ interface Outbound {
   readonly via: PeerId | null
 }
 
-/** Names the protocol of carriers. An incompatible one gets another name. */
-const PURPOSE = 'tunnels/1'
 const CONNECT_MS = 5_000
 /** New streams leave a carrier that is silent for this long, because a router may have forgotten its connection. */
 const SILENT_MS_MAX = 2_000
@@ -36,6 +34,7 @@ const SILENT_MS_MAX = 2_000
 /** The carriers of this node. They are made when a stream needs one, and have connections of their own, apart from Raft's. */
 export class Carriers {
   readonly #with: CarriersCollaborators
+  readonly #purpose: string
   /** The oldest first. */
   readonly #outbound = new Map<PeerId, Set<Outbound>>()
   readonly #connecting = new Map<PeerId, Promise<Outbound>>()
@@ -44,13 +43,15 @@ export class Carriers {
   readonly #stopped = new AbortController()
   #stopFollowing = (): void => {}
 
-  constructor(collaborators: CarriersCollaborators) {
+  /** @param purpose names the protocol of the carriers. An incompatible one gets another name */
+  constructor(collaborators: CarriersCollaborators, purpose = 'tunnels/1') {
+    this.#purpose = purpose
     this.#with = collaborators
   }
 
   start(): void {
     const { mesh, membership, openerFor } = this.#with
-    mesh.sockets.accept(PURPOSE, (from, socket) =>
+    mesh.sockets.accept(this.#purpose, (from, socket) =>
       this.#keep(from, new (carrierModule().Carrier)(socket, { ...this.#with, onOpen: openerFor(from) })),
     )
     // A member that has left still finishes its requests, and closes its carriers itself.
@@ -108,7 +109,7 @@ export class Carriers {
     const { mesh, clock } = this.#with
     const late = deadline(CONNECT_MS, () => new Error(`no connection within ${CONNECT_MS} ms`), clock)
     const { socket, via } = await mesh.sockets
-      .open(owner, PURPOSE, AbortSignal.any([late.signal, this.#stopped.signal]))
+      .open(owner, this.#purpose, AbortSignal.any([late.signal, this.#stopped.signal]))
       .catch((cause: unknown) => {
         throw new ReachError('RCH_UNREACHABLE', `its agent cannot be reached: ${messageOf(cause)}`, { cause })
       })

@@ -1,8 +1,13 @@
 import type { Timer, Timers } from '../../../runtime/clock.ts'
 import type { Upstream } from '../traffic.ts'
 
-interface Race<Copy> {
-  readonly dial: (copy: Copy, signal: AbortSignal) => Promise<Upstream>
+/** How long a client waits for any copy. */
+export const CONNECT_MS = 5_000
+/** How long a copy is tried alone, in addition to the round trip to its host. Traefik waits as long for a direct server. */
+export const PATIENCE_MS = 400
+
+interface Race<Copy, End> {
+  readonly dial: (copy: Copy, signal: AbortSignal) => Promise<End>
   readonly clock: Timers
   /** How long an attempt runs alone. It goes on beside the next one. */
   readonly patienceMs: number
@@ -13,18 +18,18 @@ interface Race<Copy> {
  * Dials a copy, and the next of the spares whenever an attempt fails or is late, as Happy Eyeballs does with addresses (RFC 8305).
  * Returns the first upstream that connects, and aborts the others. Null if none connects within the limit. Never rejects.
  */
-export function firstUpstream<Copy>(
+export function firstUpstream<Copy, End extends Pick<Upstream, 'abort'>>(
   first: Copy,
   spares: Iterable<Copy>,
-  { dial, clock, patienceMs, limitMs }: Race<Copy>,
-): Promise<{ readonly copy: Copy; readonly upstream: Upstream } | null> {
+  { dial, clock, patienceMs, limitMs }: Race<Copy, End>,
+): Promise<{ readonly copy: Copy; readonly upstream: End } | null> {
   return new Promise((resolve) => {
     const waiting = spares[Symbol.iterator]()
     const running = new Set<AbortController>()
     const limit = clock.after(limitMs, () => end(null))
     let patience: Timer | undefined
     let isOver = false
-    const end = (won: { readonly copy: Copy; readonly upstream: Upstream } | null): void => {
+    const end = (won: { readonly copy: Copy; readonly upstream: End } | null): void => {
       if (isOver) {
         won?.upstream.abort()
         return

@@ -14,7 +14,7 @@ import type { ReachOptions } from '../options.ts'
 import type { Upstream } from '../traffic.ts'
 import type { TunnelClaim, TunnelClaims } from './claims.ts'
 import { joinFallback } from './fallback.ts'
-import { firstUpstream } from './first-upstream.ts'
+import { CONNECT_MS, firstUpstream, PATIENCE_MS } from './first-upstream.ts'
 
 interface TunnelListenersCollaborators {
   readonly options: () => ReachOptions
@@ -29,9 +29,6 @@ interface TunnelListenersCollaborators {
 
 /** The name under which tunnels use the listeners. */
 export const TUNNEL_LISTENERS = 'tunnels'
-const CONNECT_MS = 5_000
-/** How long a copy is tried alone, in addition to the round trip to its host. Traefik waits as long for a direct server. */
-const PATIENCE_MS = 400
 const SPARES_MAX = 3
 /** An address that two tunnels had stays closed until Traefik has surely dropped the one that moved. */
 const DISPUTED_MS = 5_000

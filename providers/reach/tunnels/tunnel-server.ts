@@ -5,7 +5,6 @@ import type { PeerId } from '../../../discovery/mesh/types.ts'
 import type { StreamOpener } from '../bytes/carrier.ts'
 import type { Connector } from '../connector.ts'
 import { ReachError } from '../errors.ts'
-import type { ReachMetrics } from '../metrics.ts'
 import type { CarriedTraffic, Upstream } from '../traffic.ts'
 import { mayConnect } from '../wishes.ts'
 
@@ -24,7 +23,6 @@ interface TunnelServerCollaborators {
   readonly containerPlace: (instance: string, containerPort: number) => HostPort | null
   readonly connector: Connector
   readonly traffic: CarriedTraffic
-  readonly metrics: ReachMetrics
 }
 
 /** The owner's end of tunnels. It decides who may connect, and where to. */
@@ -61,25 +59,10 @@ export class TunnelServer {
     }
   }
 
-  /** Answers the requests that another node sends over a carrier. The caller sets the time limit, by resetting its stream. */
+  /** Answers the requests that another node sends over a carrier. */
   openerFor(from: PeerId): StreamOpener {
-    const { traffic, metrics } = this.#with
-    return async (request, stream) => {
-      const gone = new AbortController()
-      const abort = (): void => gone.abort()
-      stream.once('close', abort)
-      try {
-        traffic.admit(stream)
-        const upstream = await this.connect(Object(request), from, gone.signal)
-        metrics.connected('owner')
-        return () => void upstream.join(stream)
-      } catch (error) {
-        metrics.failed('owner', error)
-        throw error
-      } finally {
-        stream.off('close', abort)
-      }
-    }
+    return (request, stream) =>
+      this.#with.traffic.accept(stream, (signal) => this.connect(Object(request), from, signal))
   }
 
   /** Resets the connections whose tunnel was closed, or whose node is no longer named. Those of a removed instance end with its program. */

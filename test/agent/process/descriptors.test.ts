@@ -15,11 +15,11 @@ t.test('with the limit of the unit every part has all it wants', (t) => {
     httpClients: HTTP_CLIENTS_MAX,
     dnsClients: 256,
     checks: { quickMax: 64, slowMax: 256 },
-    carried: { connections: 9594, relayed: 1599, listeners: 6396 },
+    carried: { connections: 9594, relayed: 1599, listeners: 6396, flows: 3198 },
   })
   t.strictSame(shareDescriptors(Number.POSITIVE_INFINITY, MESH), {
     ...shareDescriptors(65_536, MESH),
-    carried: { connections: Infinity, relayed: Infinity, listeners: Infinity },
+    carried: { connections: Infinity, relayed: Infinity, listeners: Infinity, flows: Infinity },
   })
   t.end()
 })
@@ -29,13 +29,13 @@ t.test('with a low limit HTTP has half, and no part has nothing', (t) => {
     httpClients: 488,
     dnsClients: 60,
     checks: { quickMax: 15, slowMax: 60 },
-    carried: { connections: 122, relayed: 21, listeners: 82 },
+    carried: { connections: 122, relayed: 21, listeners: 82, flows: 41 },
   })
   t.strictSame(shareDescriptors(160, MESH), {
     httpClients: 56,
     dnsClients: 7,
     checks: { quickMax: 2, slowMax: 7 },
-    carried: { connections: 14, relayed: 3, listeners: 10 },
+    carried: { connections: 14, relayed: 3, listeners: 10, flows: 5 },
   })
   for (let limit = 64; limit < 70_000; limit = Math.ceil(limit * 1.1)) {
     t.ok(heldBesidesMesh(limit) < limit - 30, `${limit}: something is left for the store and the mesh`)

@@ -5,6 +5,7 @@ import { Carrier, type StreamOpener } from '../../../providers/reach/bytes/carri
 import { FRAME, FrameReader, frameHeader, PAYLOAD_BYTES_MAX } from '../../../providers/reach/bytes/frames.ts'
 import type { CarriedStream } from '../../../providers/reach/bytes/stream.ts'
 import { ReachError } from '../../../providers/reach/errors.ts'
+import { datagramReader, framed } from '../../../providers/reach/forwarding/datagrams.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { fc } from '../../fast-check.ts'
 import { counters } from '../../providers/reach/counters.ts'
@@ -82,6 +83,13 @@ function decoded(chunks: readonly Buffer[]): readonly unknown[] {
   }
 }
 
+function datagramsIn(chunks: readonly Buffer[]): readonly Buffer[] {
+  const datagrams: Buffer[] = []
+  const read = datagramReader((datagram) => datagrams.push(datagram))
+  for (const chunk of chunks) read(chunk)
+  return datagrams
+}
+
 /** Feeds one end of a carrier whose streams nobody reads. True if it stays within its bounds and leaves nothing behind. */
 async function survives(isOwner: boolean, chunks: readonly Buffer[]): Promise<boolean> {
   const socket = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() })
@@ -141,6 +149,27 @@ export const TUNNEL_PROPERTIES: readonly NamedProperty[] = [
         return isKnown && isDeepStrictEqual(decoded(chunksOf(bytes, lengths)), whole)
       },
     ),
+  },
+  {
+    name: 'the datagrams of a flow are read as they were written, wherever the chunks end',
+    property: fc.property(
+      fc.array(payload.map((bytes) => bytes.subarray(0, 65_507))),
+      cuts,
+      (datagrams, lengths) =>
+        isDeepStrictEqual(datagramsIn(chunksOf(Buffer.concat(datagrams.map(framed)), lengths)), datagrams),
+    ),
+  },
+  {
+    name: 'any bytes of a flow are datagrams, followed by less than one',
+    property: fc.property(fc.array(payload), cuts, (pieces, lengths) => {
+      const bytes = Buffer.concat(pieces)
+      const read = Buffer.concat(datagramsIn(chunksOf(bytes, lengths)).map(framed))
+      const rest = bytes.subarray(read.length)
+      return (
+        read.equals(bytes.subarray(0, read.length)) &&
+        (rest.length < 2 || rest.length < 2 + rest.readUInt16BE())
+      )
+    }),
   },
   {
     name: 'whatever frames arrive, a carrier holds a bounded amount and ends all its streams',

@@ -8,20 +8,21 @@ import { LocalRecord } from '../../../discovery/catalog/local-record.ts'
 import { CatalogStore } from '../../../discovery/catalog/store.ts'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
+import type { ProjectPorts } from '../../../providers/reach/forwarding/types.ts'
 import { Reach } from '../../../providers/reach/reach.ts'
 import { systemClock, type Timers } from '../../../runtime/clock.ts'
 import { FakeMembership, service } from '../../discovery/catalog/fixtures.ts'
 import { capturedLog, makeNode, metric } from '../../discovery/mesh/cluster.ts'
 import { until } from '../../until.ts'
 
-/** A server on loopback that ends with the test. */
-export async function serve(t: Test, handle: (socket: Socket) => void) {
+/** A server, by default on loopback, that ends with the test. */
+export async function serve(t: Test, handle: (socket: Socket) => void, host = '127.0.0.1') {
   const sockets = new Set<Socket>()
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     sockets.add(socket.on('error', () => {}))
     handle(socket)
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await once(server.listen(0, host), 'listening')
   t.teardown(() => {
     server.close()
     for (const socket of sockets) socket.destroy()
@@ -44,7 +45,12 @@ export function outcome(socket: Socket): Promise<{ text: string; end: string }> 
  * Agents' parts over real meshes, in one process. They share one loopback, where only one can listen at an address. So only the
  * first is told of tunnels, and clients connect there. The others are behind NAT.
  */
-export async function hosts(t: Test, names: readonly string[], clocks: Record<string, Timers> = {}) {
+export async function hosts(
+  t: Test,
+  names: readonly string[],
+  clocks: Record<string, Timers> = {},
+  portsOn?: (name: string) => ProjectPorts,
+) {
   const base = mkdtempSync(join(tmpdir(), 'reach-'))
   // Teardowns run in reverse, so this one comes after the records are written.
   t.teardown(() => rmSync(base, { recursive: true }))
@@ -67,6 +73,7 @@ export async function hosts(t: Test, names: readonly string[], clocks: Record<st
         owner: () => ({ name, address: '127.0.0.1', isBehindNat: true }),
         options: () => options,
         agentListeners: () => [],
+        projectPorts: () => portsOn(name),
         containerPlace: () => null,
         clock: clocks[name] ?? systemClock,
       })

@@ -1,0 +1,71 @@
+import { isEverywhere } from '../../../../providers/docker/catalog/endpoints.ts'
+import type { Container } from '../../../../providers/docker/engine/container.ts'
+import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
+import { mayForward } from '../../../../providers/projects/model/ports/wishes.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
+import type { PortRequest, ProjectHost, ProjectPorts } from '../../../../providers/reach/forwarding/types.ts'
+import type { Host } from '../../../contract/host.ts'
+
+/** Tells both ends of forwarded ports what this node's records and containers say. */
+export function projectPorts(
+  { membership, views }: Pick<Host, 'membership' | 'views'>,
+  store: ProjectStore,
+): ProjectPorts {
+  const source = views.containers?.source
+  // Each question to a DNS server opens a flow, so the ports that a record has admitted are remembered.
+  const admitted = new WeakMap<Project, Set<string>>()
+  const isForwarded = ({ project, port, protocol }: PortRequest): boolean => {
+    const record = store.projects.values.get(project)
+    if (record === undefined) return false
+    const known = admitted.getOrInsertComputed(record, () => new Set())
+    const name = `${port}/${protocol}`
+    if (!known.has(name) && mayForward(record, port, protocol)) known.add(name)
+    return known.has(name)
+  }
+  return {
+    isForwarded,
+    hostsOf: (project) =>
+      (store.projects.values.get(project)?.assignments ?? []).flatMap(
+        ({ node, version, role }): ProjectHost[] => {
+          const member = membership
+            .members()
+            .find(({ name, status }) => name === node && (status === 'alive' || status === 'suspect'))
+          if (member === undefined || version === null) return []
+          const isReady =
+            role !== 'leaving' && store.reports.values.get(`${project}/${node}`)?.state === 'ready'
+          return [{ id: member.id, isSuspect: member.status === 'suspect', isReady }]
+        },
+      ),
+    containerOf: (request) => {
+      const container = source
+        ?.fates()
+        .find(({ translation, stopping }) => !stopping && publishes(translation.container, request))
+        ?.translation.container
+      return container !== undefined && isForwarded(request) ? `${container.id} ${container.startedAt}` : null
+    },
+    onChange: (listener) => {
+      const subscriptions = [
+        store.onChange(listener),
+        membership.onChange(listener),
+        source?.onChange(listener),
+      ]
+      return () => {
+        for (const unsubscribe of subscriptions) unsubscribe?.()
+      }
+    },
+  }
+}
+
+/** A container on the host's network has no bindings, and nothing would show that the program at its port is the project's. */
+function publishes(
+  { labels, state, bindings }: Container,
+  { project, port, protocol }: PortRequest,
+): boolean {
+  return (
+    labels[COMPOSE_LABELS.project] === project &&
+    labels[COMPOSE_LABELS.oneOff] !== 'True' &&
+    (state === 'running' || state === 'paused') &&
+    bindings.some((each) => each.hostPort === port && each.protocol === protocol && isEverywhere(each.hostIp))
+  )
+}
