@@ -59,6 +59,8 @@ export interface SetupOffer {
 export interface NeededPorts {
   readonly ports: readonly number[]
   readonly purpose: string
+  /** The same ports are needed for UDP. */
+  readonly hasUdp?: boolean
 }
 
 /** The host that is being set up. */

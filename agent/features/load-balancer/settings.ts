@@ -18,6 +18,8 @@ export interface LbConfig {
   readonly checks: readonly string[] | null
   /** The TCP ports at which visitors arrive. */
   readonly ports: readonly number[]
+  /** The port to which forwarded ports are redirected. */
+  readonly forwardPort: number
   readonly minHoldMs: number
 }
 
@@ -55,6 +57,13 @@ const TABLE = {
     '80, 443',
     `Up to ${ITEMS_MAX} TCP ports at which visitors arrive. Hosts try them on each other, and \`--open-ports\` opens them. An empty list turns both off.`,
     'ports',
+    { class: 'cluster', reloadable: true },
+  ),
+  'lb.forward_port': setting(
+    integer(1024, 65_535),
+    '8515',
+    "The TCP and UDP port to which a host redirects the forwarded ports of all projects. The host's firewall must allow it, and `--open-ports` opens it.",
+    'forwardPort',
     { class: 'cluster', reloadable: true },
   ),
   'lb.min_hold': setting(

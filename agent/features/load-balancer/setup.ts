@@ -27,8 +27,10 @@ PrivateUsers=no
 /** The ports for visitors, on a host that has or gets a proxy. */
 export function ports(choices: SetupChoices, config: Config): readonly NeededPorts[] {
   const lb = optionsOf(config, LB_SETTINGS)
+  const forwarded =
+    lb.addresses.length > 0 ? [{ ports: [lb.forwardPort], purpose: 'forwarded ports', hasUdp: true }] : []
   return choices.traefik !== undefined || takesVisitors(config)
-    ? [{ ports: lb.ports, purpose: 'visitors' }]
+    ? [{ ports: lb.ports, purpose: 'visitors' }, ...forwarded]
     : []
 }
 

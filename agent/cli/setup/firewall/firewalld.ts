@@ -14,26 +14,31 @@ export async function readFirewalld(ask: Ask, devices: readonly string[]): Promi
   }
   return {
     name: 'firewalld',
-    toOpen: (port) =>
-      [...zones].flatMap(([zone, rules]) => (hasRule(rules, port) ? [] : opening(zone, port))),
+    toOpen: (port, protocol) =>
+      [...zones].flatMap(([zone, rules]) =>
+        hasRule(rules, port, protocol) ? [] : opening(zone, port, protocol),
+      ),
   }
 }
 
 /** `rules`: what `--list-all` prints. */
-function hasRule(rules: string, port: number): boolean {
+function hasRule(rules: string, port: number, protocol: string): boolean {
+  const service = protocol === 'tcp' ? SERVICES[port] : undefined
   const words = (field: string): string[] =>
     new RegExp(`^ *${field}:(.*)`, 'm').exec(rules)?.[1]?.trim().split(' ') ?? []
   return (
     words('target').includes('ACCEPT') ||
-    words('services').some((name) => name === SERVICES[port]) ||
-    words('ports').some((each) => each.endsWith('/tcp') && covers(each.slice(0, -'/tcp'.length), port)) ||
-    new RegExp(`(port="${port}" protocol="tcp"|service name="${SERVICES[port]}").* accept`).test(rules)
+    words('services').some((name) => name === service) ||
+    words('ports').some(
+      (each) => each.endsWith(`/${protocol}`) && covers(each.slice(0, each.indexOf('/')), port),
+    ) ||
+    new RegExp(`(port="${port}" protocol="${protocol}"|service name="${service}").* accept`).test(rules)
   )
 }
 
 /** `--reload` would also end what the operator has allowed for now only. The lasting rule comes first, so that a repetition mends a failure. */
-function opening(zone: string, port: number): readonly FirewallCommand[] {
-  const rule = [`--zone=${zone}`, `--add-port=${port}/tcp`]
+function opening(zone: string, port: number, protocol: string): readonly FirewallCommand[] {
+  const rule = [`--zone=${zone}`, `--add-port=${port}/${protocol}`]
   return [
     ['firewall-cmd', '--permanent', ...rule],
     ['firewall-cmd', ...rule],

@@ -6,7 +6,7 @@ import { isLoopback } from '../../../config/host-port.ts'
 import type { Config } from '../../../config/types.ts'
 import type { NeededPorts, SetupHost, SetupOffer } from '../../../contract/setup.ts'
 import { runProgram } from '../program.ts'
-import type { Ask, Firewall } from './firewall.ts'
+import type { Ask, Firewall, FirewallCommand } from './firewall.ts'
 import { OPEN_PORTS } from './firewall.ts'
 import { readFirewalld } from './firewalld.ts'
 import { readUfw } from './ufw.ts'
@@ -51,7 +51,7 @@ export async function openPorts(
   const closed = closedIn(firewall, needed)
   if (closed.length === 0) return
   await change(['open', 'Opened'], `in ${firewall.name} ${portsText(closed)}`, async () => {
-    for (const command of closed.flatMap(({ ports }) => ports.flatMap(firewall.toOpen)))
+    for (const command of closed.flatMap((each) => commandsFor(firewall, each)))
       await runProgram(
         command,
         (reason) => `"${command.join(' ')}" failed (${reason}). Mend that, then repeat this command`,
@@ -69,9 +69,7 @@ export function closedPortsWarning(
   if (closed.length === 0) return []
   return [
     `warning: ${firewall.name} is active, and has no rule for ${portsText(closed)}. ${remedy}, or run as root:`,
-    ...closed
-      .flatMap(({ ports }) => ports.flatMap(firewall.toOpen))
-      .map((command) => `  ${command.join(' ')}`),
+    ...closed.flatMap((each) => commandsFor(firewall, each)).map((command) => `  ${command.join(' ')}`),
   ]
 }
 
@@ -92,16 +90,28 @@ export function listenersWarning(firewall: Firewall, { http, tls, dns }: Config)
   ]
 }
 
+function commandsFor(firewall: Firewall, { ports, hasUdp }: NeededPorts): readonly FirewallCommand[] {
+  return ports.flatMap((port) => [
+    ...firewall.toOpen(port, 'tcp'),
+    ...(hasUdp ? firewall.toOpen(port, 'udp') : []),
+  ])
+}
+
 function closedIn(firewall: Firewall, needed: readonly NeededPorts[]): readonly NeededPorts[] {
   return needed
-    .map(({ ports, purpose }) => ({
-      purpose,
-      ports: ports.filter((port) => firewall.toOpen(port).length > 0),
+    .map((each) => ({
+      ...each,
+      ports: each.ports.filter((port) => commandsFor(firewall, { ...each, ports: [port] }).length > 0),
     }))
     .filter(({ ports }) => ports.length > 0)
 }
 
 /** Names ports with their purposes. */
 export function portsText(needed: readonly NeededPorts[]): string {
-  return needed.map(({ ports, purpose }) => `TCP ${listed(ports.map(String))} (${purpose})`).join(', and ')
+  return needed
+    .map(
+      ({ ports, purpose, hasUdp }) =>
+        `${hasUdp ? 'TCP and UDP' : 'TCP'} ${listed(ports.map(String))} (${purpose})`,
+    )
+    .join(', and ')
 }

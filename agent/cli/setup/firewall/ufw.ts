@@ -1,17 +1,23 @@
 import { type Ask, covers, type Firewall } from './firewall.ts'
 
-/** A rule such as `10.0.0.1 80,443/tcp (Nginx Full)   ALLOW IN   Anywhere`. One without a protocol counts for TCP too. */
-const RULE = /^(?:\S+ )?([\d,:]+)(?:\/tcp)?(?: .*)? +(?:ALLOW|LIMIT) IN /
+/** A rule such as `10.0.0.1 80,443/tcp (Nginx Full)   ALLOW IN   Anywhere`. One without a protocol counts for both. */
+const RULE = /^(?:\S+ )?([\d,:]+)(?:\/(tcp|udp))?(?: .*)? +(?:ALLOW|LIMIT) IN /
 
 /** Null unless ufw is active. */
 export async function readUfw(ask: Ask): Promise<Firewall | null> {
   const status = await ask('ufw', 'status', 'verbose')
   if (status === null || !/^Status: active$/m.test(status)) return null
   const letsAllIn = /^Default: allow \(incoming\)/m.test(status)
-  const ranges = status.split('\n').flatMap((line) => RULE.exec(line)?.[1]?.split(',') ?? [])
+  const ranges = (protocol: string): readonly string[] =>
+    status.split('\n').flatMap((line) => {
+      const [, ports, only = protocol] = RULE.exec(line) ?? []
+      return ports !== undefined && only === protocol ? ports.split(',') : []
+    })
   return {
     name: 'ufw',
-    toOpen: (port) =>
-      letsAllIn || ranges.some((range) => covers(range, port)) ? [] : [['ufw', 'allow', `${port}/tcp`]],
+    toOpen: (port, protocol) =>
+      letsAllIn || ranges(protocol).some((range) => covers(range, port))
+        ? []
+        : [['ufw', 'allow', `${port}/${protocol}`]],
   }
 }

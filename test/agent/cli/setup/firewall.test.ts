@@ -29,10 +29,12 @@ const HOME = `home (active)
 	rule family="ipv4" source address="10.9.0.0/24" port port="8500" protocol="tcp" accept`
 
 const ufw = (status) => readUfw(async () => status)
-const closed = (firewall, ports) => ports.filter((port) => firewall.toOpen(port).length > 0)
+const closed = (firewall, ports, protocol = 'tcp') =>
+  ports.filter((port) => firewall.toOpen(port, protocol).length > 0)
 
 t.test('ufw has a rule for a port in any of its forms', async (t) => {
   t.same(closed(await ufw(UFW), [22, 81, 82, 6000, 6007, 8080, 8500]), [])
+  t.same(closed(await ufw(UFW), [22, 81, 514], 'udp'), [81])
   const others = [2, 9, 10, 25, 26, 80, 514, 6008]
   t.same(closed(await ufw(UFW), others), others)
   t.same(closed(await ufw(UFW.replace('deny (incoming)', 'allow (incoming)')), [80]), [])
@@ -51,7 +53,8 @@ t.test('firewalld is opened in the zone of each interface that lacks the port', 
     ['eth0', 'wg0'],
   )
   t.same(closed(firewall, [80, 443, 6003, 7946, 8500]), [443, 7946])
-  t.same(firewall.toOpen(443), [
+  t.same(closed(firewall, [80, 6003, 7946, 8500], 'udp'), [80, 6003, 8500])
+  t.same(firewall.toOpen(443, 'tcp'), [
     ['firewall-cmd', '--permanent', '--zone=home', '--add-port=443/tcp'],
     ['firewall-cmd', '--zone=home', '--add-port=443/tcp'],
   ])
@@ -70,6 +73,12 @@ t.test('the warnings name only what is closed, and offer to open no API', async 
     1: 'ufw allow 80/tcp',
   })
   t.same(closedPortsWarning(firewall, needed.slice(0, 1)), [])
+  t.match(closedPortsWarning(firewall, [{ ports: [81, 8515], purpose: 'forwarded ports', hasUdp: true }]), [
+    /no rule for TCP and UDP 81 and 8515/,
+    'ufw allow 81/udp',
+    'ufw allow 8515/tcp',
+    'ufw allow 8515/udp',
+  ])
   const config = {
     http: { listen: { host: '127.0.0.1', port: 1 } },
     tls: null,

@@ -1,0 +1,82 @@
+import { randomInt } from 'node:crypto'
+import { messageOf } from '../../runtime/errors.ts'
+import type { PortForwarder, PortTarget } from '../reach/forwarding/types.ts'
+import { KernelRules } from './kernel-rules.ts'
+import { InnerListeners } from './listeners.ts'
+import { type Port, PROBE_PORT, portName } from './port.ts'
+import { listeningPorts } from './programs.ts'
+import { type Places, rulesFor } from './rules.ts'
+
+/** A zone has 16 bits, and zone 0 is that of all other packets. */
+const ZONE_PAIRS = 32_767
+
+/** A port that should answer at the floating addresses. */
+export interface WantedPort extends Port, PortTarget {
+  /** The project runs on this host, so a socket at the port is its own. */
+  readonly isHere: boolean
+}
+
+/** Why a port does not lead to its project on this host. `taken`: another program listens at it. */
+export interface PortProblem extends Port, PortTarget {
+  readonly cause: 'taken' | 'failed'
+  readonly why: string
+}
+
+/** Makes forwarded ports answer at each floating address that this host has now or receives later. Calls must not overlap. */
+export class Redirect {
+  readonly #kernel: KernelRules
+  readonly #listeners: InnerListeners
+  #zones = new Map<string, number>()
+  /** The conntrack entries of an earlier agent may still exist, so each agent begins with other zones. */
+  #pairs = randomInt(ZONE_PAIRS)
+  #listening: ReadonlySet<string> = new Set()
+
+  constructor(
+    options: { readonly mark: string; readonly listenersMax: number },
+    forwarder: () => PortForwarder,
+  ) {
+    this.#kernel = new KernelRules(options.mark)
+    this.#listeners = new InnerListeners(options.listenersMax, forwarder)
+  }
+
+  /** Creates or repairs the rules and listeners for these ports, and returns the ports that do not work. Never rejects. */
+  async keep(ports: readonly WantedPort[], places: Places): Promise<readonly PortProblem[]> {
+    const failure = await this.#keepRules(ports, places).then(() => null, messageOf)
+    const protocols = new Set(ports.map(({ protocol }) => protocol))
+    const probes = [...protocols].map((protocol) => ({ protocol, port: PROBE_PORT, project: '' }))
+    const failures = await this.#listeners.set([...probes, ...ports], places.innerPort)
+    return ports.flatMap((each): PortProblem[] => {
+      const { isHere: _, ...port } = each
+      if (this.#isTaken(each)) return [{ ...port, cause: 'taken', why: 'another program listens there' }]
+      const why = failure ?? failures.get(portName(port))
+      return why === undefined ? [] : [{ ...port, cause: 'failed', why }]
+    })
+  }
+
+  /** Removes everything that `keep` or a crashed agent has created. @throws Error if the rules stay */
+  async remove(): Promise<void> {
+    await this.#listeners.set([], 0)
+    await this.#kernel.remove()
+  }
+
+  async #keepRules(ports: readonly WantedPort[], places: Places): Promise<void> {
+    const listening = await listeningPorts(places.addresses)
+    // The entries in the zones of such a port may lead to a container that is gone.
+    for (const name of this.#listening) if (!listening.has(name)) this.#zones.delete(name)
+    this.#listening = listening
+    await this.#kernel.keep((wereLost) => {
+      if (wereLost) this.#zones.clear()
+      const redirected = ports.map((each) => ({
+        ...each,
+        isTaken: this.#isTaken(each),
+        zone: this.#zones.get(portName(each)) ?? 1 + 2 * (this.#pairs++ % ZONE_PAIRS),
+      }))
+      this.#zones = new Map(redirected.map((each) => [portName(each), each.zone]))
+      return rulesFor(redirected, places)
+    })
+  }
+
+  #isTaken(port: WantedPort): boolean {
+    return !port.isHere && this.#listening.has(portName(port))
+  }
+}

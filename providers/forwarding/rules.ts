@@ -1,0 +1,97 @@
+/* The iptables rules that redirect forwarded ports to the agent. ADR 66 explains them. */
+import { INNER_RANGE, innerAddress, type Port, PROBE_PORT } from './port.ts'
+
+/** The names of all our chains begin with this. */
+export const CHAIN_PREFIX = 'CONSTELLATION-FWD-'
+const CHAIN = {
+  prerouting: `${CHAIN_PREFIX}IN`,
+  output: `${CHAIN_PREFIX}OUT`,
+  /** Packets that arrive on an interface for a floating address. */
+  arriving: `${CHAIN_PREFIX}ARRIVING`,
+  /** Packets of this host and its containers for a floating address. */
+  local: `${CHAIN_PREFIX}LOCAL`,
+  /** Packets that are left to a socket or a container of this host. */
+  host: `${CHAIN_PREFIX}HOST`,
+  /** Packets for the agent. */
+  agent: `${CHAIN_PREFIX}AGENT`,
+}
+export const CHAINS: readonly string[] = Object.values(CHAIN)
+const DOCKER_BRIDGES = ['docker0', 'br-+']
+
+/** `nat` is written first. Otherwise a packet could create a conntrack entry without the redirect in a new zone. */
+export const TABLES = ['nat', 'raw'] as const
+export type Table = (typeof TABLES)[number]
+
+/** The rules of each table, as the arguments of `iptables -A`. */
+export type Rules = Readonly<Record<Table, readonly string[]>>
+
+/** A port to redirect. */
+export interface RedirectedPort extends Port {
+  /** Another program than the project listens at it. */
+  readonly isTaken: boolean
+  /** A UDP port uses this conntrack zone and the next one. */
+  readonly zone: number
+}
+
+/** Where packets arrive, and where they are sent. */
+export interface Places {
+  readonly addresses: readonly string[]
+  /** The port of all inner addresses, which is the one that a firewall sees. */
+  readonly innerPort: number
+  /** The own address at which other hosts probe `innerPort`; null if there is none. */
+  readonly probeAddress: string | null
+}
+
+/** Returns all rules for these ports. */
+export function rulesFor(
+  ports: readonly RedirectedPort[],
+  { addresses, innerPort, probeAddress }: Places,
+): Rules {
+  const redirect = (port: number): string => `-j DNAT --to-destination ${innerAddress(port)}:${innerPort}`
+  const udp = ports.filter(({ protocol }) => protocol === 'udp')
+  const probed = probeAddress === null ? [] : (['tcp', 'udp'] as const)
+  return {
+    nat: [
+      ...sortingRules(ports, addresses),
+      ...ports.map((each) => `${CHAIN.agent} ${match(each)} ${redirect(each.port)}`),
+      ...probed.map(
+        (protocol) =>
+          `${CHAIN.prerouting} -d ${probeAddress} ${match({ protocol, port: innerPort })} ${redirect(PROBE_PORT)}`,
+      ),
+    ],
+    raw: [
+      // This table comes before the redirect, so these packets were sent to an inner address directly.
+      `${CHAIN.prerouting} -d ${INNER_RANGE} ! -i lo -j DROP`,
+      `${CHAIN.output} -d ${INNER_RANGE} -j DROP`,
+      `${CHAIN.prerouting} ! -p udp -j RETURN`,
+      `${CHAIN.output} ! -p udp -j RETURN`,
+      ...sortingRules(udp, addresses),
+      // NAT decides once for each conntrack entry, and a UDP client can keep its entry alive for ever. Another zone has other entries.
+      ...udp.map((each) => `${CHAIN.agent} ${match(each)} -j CT --zone-orig ${each.zone}`),
+      ...udp.map((each) => `${CHAIN.host} ${match(each)} -j CT --zone-orig ${each.zone + 1}`),
+    ],
+  }
+}
+
+/** Returns the rules that pass each packet for a floating address of this host to the chain `agent` or `host`. */
+function sortingRules(ports: readonly RedirectedPort[], addresses: readonly string[]): readonly string[] {
+  return [
+    `PREROUTING -j ${CHAIN.prerouting}`,
+    `OUTPUT -j ${CHAIN.output}`,
+    ...addresses.flatMap((address) => [
+      `${CHAIN.prerouting} -d ${address} -m addrtype --dst-type LOCAL -g ${CHAIN.arriving}`,
+      `${CHAIN.output} -d ${address} -m addrtype --dst-type LOCAL -g ${CHAIN.local}`,
+    ]),
+    // Docker leaves containers to its proxy, which is behind the firewall and answers UDP from another address.
+    ...DOCKER_BRIDGES.map((bridge) => `${CHAIN.arriving} -i ${bridge} -g ${CHAIN.local}`),
+    `${CHAIN.arriving} -m socket --nowildcard -g ${CHAIN.host}`,
+    `${CHAIN.arriving} -g ${CHAIN.agent}`,
+    // The kernel cannot look for the socket of an outgoing packet.
+    ...ports.filter(({ isTaken }) => isTaken).map((each) => `${CHAIN.local} ${match(each)} -g ${CHAIN.host}`),
+    `${CHAIN.local} -g ${CHAIN.agent}`,
+  ]
+}
+
+function match({ protocol, port }: Port): string {
+  return `-p ${protocol} --dport ${port}`
+}
