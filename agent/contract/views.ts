@@ -8,6 +8,7 @@ import type { SecretsOf } from '../../providers/docker/engine/container.ts'
 import type { DockerEngine } from '../../providers/docker/engine/docker-engine.ts'
 import type { DockerReport } from '../../providers/docker/report.ts'
 import type { DockerSource } from '../../providers/docker/source.ts'
+import type { ForwardingObstacle } from '../../providers/forwarding/port.ts'
 import type { Fence } from '../../providers/guard/fence.ts'
 import type { ForwardedPort } from '../../providers/projects/model/ports/fates.ts'
 import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zones.ts'
@@ -81,6 +82,8 @@ interface CertificateViews {
 
 /** Set by `features/load-balancer`. */
 interface LoadBalancerViews {
+  /** Asks the hosts that can take a floating address which forwarded ports would not answer there. */
+  forwardingObstacles?: () => Promise<readonly ForwardingObstacle[]>
   /** The host that would hold `lb_leader` after a loss. */
   loadBalancerAfter?: (loss: Loss) => IngressHolder | null
   /** Asks the hosts at which visitors arrive what keeps them from every routed application. */

@@ -4,6 +4,19 @@ export interface Port {
   readonly port: number
 }
 
+/** Why a host cannot forward a port to its project. `taken`: another program listens at it. `failed`: it has no rule or no listener. */
+export interface PortProblem extends Port {
+  /** The name of the record. */
+  readonly project: string
+  readonly cause: 'taken' | 'failed' | 'firewall' | 'old-agent'
+  readonly why: string
+}
+
+/** A problem with the name of its host. */
+export interface ForwardingObstacle extends PortProblem {
+  readonly node: string
+}
+
 /** The addresses at which the agent listens for redirected packets. They are part of 240.0.0.0/4, which the internet does not route. */
 export const INNER_RANGE = '247.83.0.0/16'
 

@@ -3,23 +3,19 @@ import { messageOf } from '../../runtime/errors.ts'
 import type { PortForwarder, PortTarget } from '../reach/forwarding/types.ts'
 import { KernelRules } from './kernel-rules.ts'
 import { InnerListeners } from './listeners.ts'
-import { type Port, PROBE_PORT, portName } from './port.ts'
+import { type Port, type PortProblem, PROBE_PORT, portName } from './port.ts'
 import { listeningPorts } from './programs.ts'
-import { type Places, rulesFor } from './rules.ts'
+import { addressesOf, type Places, rulesFor } from './rules.ts'
 
 /** A zone has 16 bits, and zone 0 is that of all other packets. */
 const ZONE_PAIRS = 32_767
 
 /** A port that should answer at the floating addresses. */
 export interface WantedPort extends Port, PortTarget {
-  /** The project runs on this host, so a socket at the port is its own. */
+  /** The floating addresses that forward it. */
+  readonly addresses: readonly string[]
+  /** The container of a project publishes it on this host. */
   readonly isHere: boolean
-}
-
-/** Why a port does not lead to its project on this host. `taken`: another program listens at it. */
-export interface PortProblem extends Port, PortTarget {
-  readonly cause: 'taken' | 'failed'
-  readonly why: string
 }
 
 /** Makes forwarded ports answer at each floating address that this host has now or receives later. Calls must not overlap. */
@@ -46,7 +42,7 @@ export class Redirect {
     const probes = [...protocols].map((protocol) => ({ protocol, port: PROBE_PORT, project: '' }))
     const failures = await this.#listeners.set([...probes, ...ports], places.innerPort)
     return ports.flatMap((each): PortProblem[] => {
-      const { isHere: _, ...port } = each
+      const port = { project: each.project, protocol: each.protocol, port: each.port }
       if (this.#isTaken(each)) return [{ ...port, cause: 'taken', why: 'another program listens there' }]
       const why = failure ?? failures.get(portName(port))
       return why === undefined ? [] : [{ ...port, cause: 'failed', why }]
@@ -60,7 +56,7 @@ export class Redirect {
   }
 
   async #keepRules(ports: readonly WantedPort[], places: Places): Promise<void> {
-    const listening = await listeningPorts(places.addresses)
+    const listening = await listeningPorts(addressesOf(ports))
     // The entries in the zones of such a port may lead to a container that is gone.
     for (const name of this.#listening) if (!listening.has(name)) this.#zones.delete(name)
     this.#listening = listening
@@ -72,7 +68,9 @@ export class Redirect {
         zone: this.#zones.get(portName(each)) ?? 1 + 2 * (this.#pairs++ % ZONE_PAIRS),
       }))
       this.#zones = new Map(redirected.map((each) => [portName(each), each.zone]))
-      return rulesFor(redirected, places)
+      // The probes must not take the inner port from a program that listens there.
+      const isInUse = ['tcp', 'udp'].some((protocol) => listening.has(`${places.innerPort}/${protocol}`))
+      return rulesFor(redirected, isInUse ? { ...places, probeAddress: null } : places)
     })
   }
 

@@ -27,36 +27,45 @@ export type Rules = Readonly<Record<Table, readonly string[]>>
 
 /** A port to redirect. */
 export interface RedirectedPort extends Port {
-  /** Another program than the project listens at it. */
+  readonly addresses: readonly string[]
+  /** A program outside the projects listens at it. */
   readonly isTaken: boolean
   /** A UDP port uses this conntrack zone and the next one. */
   readonly zone: number
 }
 
-/** Where packets arrive, and where they are sent. */
+/** What the rules need to know about this host. */
 export interface Places {
-  readonly addresses: readonly string[]
   /** The port of all inner addresses, which is the one that a firewall sees. */
   readonly innerPort: number
   /** The own address at which other hosts probe `innerPort`; null if there is none. */
   readonly probeAddress: string | null
 }
 
+/** Returns the floating addresses that forward at least one of the ports. */
+export function addressesOf(ports: readonly Pick<RedirectedPort, 'addresses'>[]): readonly string[] {
+  return [...new Set(ports.flatMap(({ addresses }) => addresses))]
+}
+
 /** Returns all rules for these ports. */
-export function rulesFor(
-  ports: readonly RedirectedPort[],
-  { addresses, innerPort, probeAddress }: Places,
-): Rules {
+export function rulesFor(ports: readonly RedirectedPort[], { innerPort, probeAddress }: Places): Rules {
   const redirect = (port: number): string => `-j DNAT --to-destination ${innerAddress(port)}:${innerPort}`
+  const addresses = addressesOf(ports)
+  const atItsAddresses = (chain: string, port: RedirectedPort, action: string): readonly string[] =>
+    port.addresses.length === addresses.length
+      ? [`${chain} ${match(port)} ${action}`]
+      : port.addresses.map((address) => `${chain} -d ${address} ${match(port)} ${action}`)
   const udp = ports.filter(({ protocol }) => protocol === 'udp')
   const probed = probeAddress === null ? [] : (['tcp', 'udp'] as const)
   return {
     nat: [
       ...sortingRules(ports, addresses),
-      ...ports.map((each) => `${CHAIN.agent} ${match(each)} ${redirect(each.port)}`),
-      ...probed.map(
-        (protocol) =>
-          `${CHAIN.prerouting} -d ${probeAddress} ${match({ protocol, port: innerPort })} ${redirect(PROBE_PORT)}`,
+      ...ports.flatMap((each) => atItsAddresses(CHAIN.agent, each, redirect(each.port))),
+      ...probed.flatMap((protocol) =>
+        [CHAIN.prerouting, CHAIN.output].map(
+          (chain) =>
+            `${chain} -d ${probeAddress} ${match({ protocol, port: innerPort })} ${redirect(PROBE_PORT)}`,
+        ),
       ),
     ],
     raw: [
@@ -67,8 +76,8 @@ export function rulesFor(
       `${CHAIN.output} ! -p udp -j RETURN`,
       ...sortingRules(udp, addresses),
       // NAT decides once for each conntrack entry, and a UDP client can keep its entry alive for ever. Another zone has other entries.
-      ...udp.map((each) => `${CHAIN.agent} ${match(each)} -j CT --zone-orig ${each.zone}`),
-      ...udp.map((each) => `${CHAIN.host} ${match(each)} -j CT --zone-orig ${each.zone + 1}`),
+      ...udp.flatMap((each) => atItsAddresses(CHAIN.agent, each, `-j CT --zone-orig ${each.zone}`)),
+      ...udp.flatMap((each) => atItsAddresses(CHAIN.host, each, `-j CT --zone-orig ${each.zone + 1}`)),
     ],
   }
 }

@@ -40,6 +40,24 @@ export const LB_CODES = {
     meaning: 'The node where visitors arrive cannot serve them. Other nodes need no proxy.',
     remedy: 'Start the proxy on this or another node, or correct `lb.check`.',
   },
+  'forwarded-port-closed': {
+    check: 'entry',
+    severity: 'fail',
+    dependsOn: ['host-failed'],
+    meaning:
+      'A host cannot forward the ports of projects: its firewall blocks `lb.forward_port`, its agent is too old, or the agent cannot create its rules or listeners. This is a warning while other hosts have the floating addresses.',
+    remedy:
+      'Check that the host has the packages iptables and iproute2, and that its firewall allows `lb.forward_port`. If another program uses that port, change the setting.',
+  },
+  'forwarded-port-taken': {
+    check: 'entry',
+    severity: 'fail',
+    afterMs: 15_000,
+    meaning:
+      'Another program, such as sshd, listens at a forwarded port. It keeps the port, so clients reach it instead of the project. This is a warning while other hosts have the floating addresses.',
+    remedy:
+      'Find the program with `sudo ss -lntup`, and stop it or change its port. Otherwise publish another port in the project, or leave this one out of `deploy --forward`.',
+  },
 } as const
 
 /** Makes a finding with one of these codes. */

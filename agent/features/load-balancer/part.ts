@@ -5,6 +5,7 @@ import { freshReports } from '../../findings/probes/fresh-reports.ts'
 import { addOverrideRoute } from './check-override.ts'
 import { ENTRY_REPORT, entryDisruption, entryReport } from './entry.ts'
 import { ingressFindings, ingressSummary } from './findings.ts'
+import { setUpForwarding } from './forwarding/set-up.ts'
 import { LeadershipApart } from './leadership.ts'
 import { addressLease, LoadBalancer } from './load-balancer.ts'
 import { IngressPlacement } from './placement.ts'
@@ -50,6 +51,7 @@ export function setUp(host: Host<LbConfig>): void {
     (await import('./forecast.ts')).addressForecast(addresses, placement, leases.list()),
   )
   host.run('the load balancer', balancer, { handsOver: true })
+  setUpForwarding(host)
   if (addresses.length > 0) keepLeadershipApart(host, names)
 }
 

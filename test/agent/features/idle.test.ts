@@ -39,6 +39,7 @@ const WORKERS = [
   'providers/docker/source.ts',
   'providers/floating-address/floating-address.ts',
   'providers/floating-address/watchdog.ts',
+  'providers/forwarding/redirect.ts',
   'providers/projects/backups/save/uploads.ts',
   'providers/projects/data/move/helpers.ts',
   'providers/projects/data/move/mover.ts',

@@ -9,7 +9,7 @@ import { until } from '../../until.ts'
 import { container, FLOATING, neighbour, OWN, type Peer, SECOND, sh } from './network.ts'
 import { ask, listen } from './peer.ts'
 
-const PLACES = { addresses: [FLOATING, SECOND], innerPort: 8515, probeAddress: OWN }
+const PLACES = { innerPort: 8515, probeAddress: OWN }
 const FORWARDER: PortForwarder = {
   carry: (client, { project, port }) =>
     void client
@@ -29,6 +29,7 @@ function wanted(port: number, more: Partial<WantedPort> = {}): WantedPort[] {
     project: 'app',
     protocol,
     port,
+    addresses: [FLOATING, SECOND],
     isHere: false,
     ...more,
   }))
@@ -57,10 +58,11 @@ t.test('a port answers every client at every floating address, and nowhere else'
   const redirect = redirectFor(t)
   const peers = [neighbour, container, itself]
   for (const peer of peers) t.equal(await answer(peer, 53), 'ECONNREFUSED')
-  t.same(await redirect.keep([...wanted(53), ...wanted(65_535)], PLACES), [])
+  t.same(await redirect.keep([...wanted(53), ...wanted(65_535, { addresses: [FLOATING] })], PLACES), [])
   for (const peer of peers)
-    for (const host of PLACES.addresses) t.equal(await answer(peer, 53, host), 'app 53')
+    for (const host of [FLOATING, SECOND]) t.equal(await answer(peer, 53, host), 'app 53')
   t.equal(await answer(neighbour, 65_535), 'app 65535')
+  t.equal(await answer(neighbour, 65_535, SECOND), 'ECONNREFUSED')
   t.equal(await answer(neighbour, 53, OWN), 'ECONNREFUSED')
   t.equal(await answer(neighbour, 8515), 'ECONNREFUSED')
   const direct = await Promise.all(peers.map((peer) => answer(peer, 8515, innerAddress(53))))
@@ -71,7 +73,7 @@ t.test('a port answers every client at every floating address, and nowhere else'
 
 t.test('an address is redirected as soon as this host has it, and not before', async (t) => {
   await neighbour('listen', 'holder', 54)
-  await redirectFor(t).keep(wanted(54), { ...PLACES, addresses: ['10.1.0.2'] })
+  await redirectFor(t).keep(wanted(54, { addresses: ['10.1.0.2'] }), PLACES)
   t.equal(await answer(container, 54, '10.1.0.2'), `holder sees ${OWN}`)
   sh('ip address add 10.1.0.2/32 dev lan')
   t.equal(await answer(container, 54, '10.1.0.2'), 'app 54')
@@ -142,7 +144,7 @@ t.test('what another program removes is put back, and intact rules are left alon
 
 t.test('a port without a rule or a listener is reported, and tried again', async (t) => {
   const redirect = redirectFor(t, 3)
-  const [refused] = await redirect.keep(wanted(57), { ...PLACES, addresses: ['10.1.0.50/99'] })
+  const [refused] = await redirect.keep(wanted(57, { addresses: ['10.1.0.50/99'] }), PLACES)
   t.match(refused, { cause: 'failed', why: /^iptables-nft-restore failed: .*99/ })
   await redirect.remove()
   const stop = await listen('other', 8515)
@@ -150,6 +152,7 @@ t.test('a port without a rule or a listener is reported, and tried again', async
     { why: /8515 \(EADDRINUSE/ },
     { why: /8515 \(EADDRINUSE/ },
   ])
+  t.equal(await answer(neighbour, 8515, OWN), 'other sees 10.1.0.2')
   stop()
   t.match(await redirect.keep(wanted(57), PLACES), [{ protocol: 'udp', why: /only 3 listeners/ }])
 })

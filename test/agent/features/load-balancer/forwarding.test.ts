@@ -1,0 +1,75 @@
+import t, { type Test } from 'tap'
+import { ClusterObstacles } from '../../../../agent/features/load-balancer/forwarding/cluster-obstacles.ts'
+import { askEach } from '../../../../discovery/mesh/reports.ts'
+
+const ADDRESSES = ['10.0.0.50', '10.0.0.51']
+const SSH = { project: 'git', protocol: 'tcp', port: 22 }
+const TAKEN = { ...SSH, cause: 'taken', why: 'another program listens there' }
+const OLD = new Error('this node makes no such report')
+
+/** Returns the view of `node` in a cluster where n2 has the first address and n3 the second. `answers` has the problems of each host. */
+function cluster(t: Test, node: string, answers: Record<string, object[] | Error>) {
+  const members = Object.keys(answers).map((name) => ({
+    name,
+    status: 'alive',
+    meta: { floats: '01', level: answers[name] === OLD ? '6/6' : '7/6' },
+  }))
+  const answer = async ({ name }) =>
+    answers[name] instanceof Error ? Promise.reject(answers[name]) : { problems: answers[name] }
+  const obstacles = new ClusterObstacles(
+    {
+      node,
+      options: () => ({ addresses: ADDRESSES }),
+      membership: { members: () => members, local: () => members.find(({ name }) => name === node) },
+      reports: { askAll: (nodes) => askEach(nodes, 3, answer) },
+      leases: {
+        list: () => [
+          { name: 'lb_leader', holder: 'n2' },
+          { name: 'lb_10.0.0.51', holder: 'n3' },
+        ],
+      },
+    },
+    'forwarding',
+  )
+  obstacles.set([{ ...SSH, addresses: ADDRESSES.slice(0, 1) }])
+  t.teardown(() => obstacles.stop())
+  const lines = async (): Promise<string[]> => {
+    await obstacles.refresh()
+    return obstacles.findings().map(({ severity, code, seen }) => `${severity} ${code} ${seen}`)
+  }
+  return { obstacles, lines }
+}
+
+t.test('a port that all hosts use is one line from one host, and every host can ask', async (t) => {
+  const answers = { n1: [TAKEN], n2: [TAKEN], n3: [TAKEN] }
+  const [first, second] = ['n1', 'n2'].map((node) => cluster(t, node, answers))
+  t.same(await first.lines(), [
+    'fail forwarded-port-taken n1, n2 and n3 cannot forward 22/tcp to "git" at 10.0.0.50: another program listens there',
+  ])
+  t.same(
+    await second.obstacles.ask(),
+    ['n1', 'n2', 'n3'].map((node) => ({ ...TAKEN, node })),
+  )
+  t.same(await second.lines(), [])
+  first.obstacles.set([])
+  t.same(first.obstacles.findings(), [])
+})
+
+t.test("a host without the port's address is a warning, which only its own answer ends", async (t) => {
+  const answers = { n1: [], n2: [], n3: [{ ...SSH, cause: 'firewall', why: 'closed' }] }
+  const { lines, obstacles } = cluster(t, 'n1', answers)
+  const warning = ['warn forwarded-port-closed n3 cannot forward 22/tcp to "git": closed']
+  t.same(await lines(), warning)
+  t.match(obstacles.findings(), [{ node: 'n3', remedy: /--open-ports/ }])
+  answers.n3 = new Error('timeout')
+  t.same(await lines(), warning)
+  answers.n3 = []
+  t.same(await lines(), [])
+})
+
+t.test('the first upgraded host reports the older agents', async (t) => {
+  t.same(await cluster(t, 'n3', { n1: OLD, n2: OLD, n3: [] }).lines(), [
+    'warn forwarded-port-closed n1 cannot forward 22/tcp to "git": its agent is older than 0.8.0',
+    'fail forwarded-port-closed n2 cannot forward 22/tcp to "git" at 10.0.0.50: its agent is older than 0.8.0',
+  ])
+})
