@@ -2,3 +2,8 @@
 export function runtimeDirectory(env: NodeJS.ProcessEnv): string | null {
   return env.RUNTIME_DIRECTORY?.split(':')[0] || null
 }
+
+/** Returns the path of the file that tells the command after a crash that the kernel may still have rules for forwarded ports. */
+export function forwardingMark(folder: string): string {
+  return `${folder}/forwarding-rules`
+}

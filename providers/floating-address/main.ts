@@ -1,15 +1,14 @@
 /* The program that systemd runs after the agent has ended (`ExecStopPost`). Visitors wait for it, so it loads nothing else. */
 import { existsSync } from 'node:fs'
 import { messageOf } from '../../runtime/errors.ts'
-import { runtimeDirectory } from '../../runtime/runtime-directory.ts'
-import { markIn } from '../forwarding/mark.ts'
+import { forwardingMark, runtimeDirectory } from '../../runtime/runtime-directory.ts'
 import { releaseAfterCrash } from './crash-release.ts'
 
 const folder = runtimeDirectory(process.env)
 if (folder !== null) {
   releaseAfterCrash(folder)
     .catch(complain('the floating address moves only when its lock expires'))
-    .then(() => removeRules(markIn(folder)))
+    .then(() => removeRules(forwardingMark(folder)))
     .catch(complain('the rules for forwarded ports could not be removed'))
 }
 

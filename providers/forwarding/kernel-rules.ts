@@ -12,7 +12,7 @@ export class KernelRules {
   readonly #mark: string
   #written: Rules | null = null
 
-  /** @param mark the result of `markIn` */
+  /** @param mark the result of `forwardingMark` */
   constructor(mark: string) {
     this.#mark = mark
   }

@@ -1,5 +1,7 @@
 import { execFile } from 'node:child_process'
+import { networkInterfaces } from 'node:os'
 import { ipEnvironment } from '../floating-address/ip.ts'
+import { isHostOf } from '../floating-address/subnet.ts'
 
 const PACKAGES = { ss: 'iproute2', 'iptables-nft-save': 'iptables', 'iptables-nft-restore': 'iptables' }
 const LIMITS = { timeout: 10_000, maxBuffer: 64 * 2 ** 20 }
@@ -27,10 +29,20 @@ export function runTool(
 export async function listeningPorts(addresses: readonly string[]): Promise<ReadonlySet<string>> {
   // `ss` prints `*` for a socket of both families, and `[::]` for one that accepts only IPv6.
   const covering = new Set(['*', '0.0.0.0', ...addresses.flatMap((each) => [each, `[::ffff:${each}]`])])
-  const sockets = (await runTool('ss', ['-Hlntu'])).matchAll(/^(tcp|udp) +\S+ +\d+ +\d+ +(\S+):(\d+) /gm)
+  const sockets = (await runTool('ss', ['-Hlntu'])).matchAll(
+    /^(tcp|udp) +\S+ +\d+ +\d+ +([^\s%]+)(?:%(\S+))?:(\d+) /gm,
+  )
   return new Set(
-    sockets.flatMap(([, protocol, address = '', port]) =>
-      covering.has(address) ? [`${port}/${protocol}`] : [],
+    sockets.flatMap(([, protocol, address = '', device, port]) =>
+      covering.has(address) && (device === undefined || isOnDevice(addresses, device))
+        ? [`${port}/${protocol}`]
+        : [],
     ),
+  )
+}
+
+function isOnDevice(addresses: readonly string[], device: string): boolean {
+  return (networkInterfaces()[device] ?? []).some(({ address: local, cidr }) =>
+    addresses.some((each) => isHostOf({ local, prefixlen: Number(cidr?.split('/')[1]) }, each)),
   )
 }

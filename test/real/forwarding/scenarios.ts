@@ -1,10 +1,12 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
-import { markIn } from '../../../providers/forwarding/mark.ts'
 import { innerAddress } from '../../../providers/forwarding/port.ts'
 import { Redirect, type WantedPort } from '../../../providers/forwarding/redirect.ts'
 import type { PortForwarder } from '../../../providers/reach/forwarding/types.ts'
+import { forwardingMark } from '../../../runtime/runtime-directory.ts'
 import { until } from '../../until.ts'
 import { container, FLOATING, neighbour, OWN, type Peer, SECOND, sh } from './network.ts'
 import { ask, listen } from './peer.ts'
@@ -36,7 +38,7 @@ function wanted(port: number, more: Partial<WantedPort> = {}): WantedPort[] {
 }
 
 function redirectFor(t: Test, listenersMax = 2000): Redirect {
-  const redirect = new Redirect({ mark: markIn(folder), listenersMax }, () => FORWARDER)
+  const redirect = new Redirect({ mark: forwardingMark(folder), listenersMax }, () => FORWARDER)
   t.teardown(() => redirect.remove())
   return redirect
 }
@@ -93,6 +95,21 @@ t.test('a program of the host keeps its port, also if it starts later', async (t
   t.equal(await answer(itself, 22), `sshd sees ${FLOATING}`)
   stop()
   t.equal(await answer(neighbour, 22), 'app 22')
+})
+
+t.test('a socket that is bound to an interface takes the port only if the address is there', async (t) => {
+  const script = `from socket import *
+both = {67: socket(type=SOCK_DGRAM), 68: socket(type=SOCK_DGRAM)}
+for port, device in (67, b'lan'), (68, b'docker0'):
+    both[port].setsockopt(SOL_SOCKET, SO_BINDTODEVICE, device)
+    both[port].bind(('', port))
+input('bound')`
+  const server = spawn('python3', ['-c', script])
+  t.teardown(() => void server.kill())
+  await once(server.stdout, 'data')
+  const problems = await redirectFor(t).keep([...wanted(67), ...wanted(68)], PLACES)
+  t.match(problems, { length: 1, 0: { port: 67, protocol: 'udp', cause: 'taken' } })
+  t.equal(await answer(neighbour, 68), 'app 68')
 })
 
 for (const iptables of ['iptables-nft', 'iptables-legacy'])
@@ -164,5 +181,5 @@ t.test('nothing is left after a stop or a crash', async (t) => {
   t.not(kernelState(), before)
   const afterStop = join(import.meta.dirname, '../../../providers/floating-address/main.ts')
   sh(`RUNTIME_DIRECTORY=${folder} ${process.execPath} ${afterStop}`)
-  t.same([kernelState(), existsSync(markIn(folder))], [before, false])
+  t.same([kernelState(), existsSync(forwardingMark(folder))], [before, false])
 })

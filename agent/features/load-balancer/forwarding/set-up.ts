@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs'
-import { markIn } from '../../../../providers/forwarding/mark.ts'
 import { Loop } from '../../../../runtime/loop.ts'
-import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
+import { forwardingMark, runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { LbConfig } from '../settings.ts'
 import type { ClusterObstacles } from './cluster-obstacles.ts'
@@ -13,7 +12,7 @@ const RETRY_MS = 5000
 /** Makes the forwarded ports of projects answer at the floating addresses. The code for that is loaded with the first such port. */
 export function setUpForwarding(host: Host<LbConfig>): void {
   const { addresses } = host.options()
-  const mark = markIn(runtimeDirectory(process.env) ?? host.config().dataDir)
+  const mark = forwardingMark(runtimeDirectory(process.env) ?? host.config().dataDir)
   const hasLeftovers = existsSync(mark)
   if (addresses.length === 0 && !hasLeftovers) return
   let own: OwnForwarding | undefined
