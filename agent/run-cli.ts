@@ -36,6 +36,7 @@ export async function runCli(
   features: readonly Feature[] = FEATURES,
 ): Promise<number> {
   const io = new CliIo(process, commandTablesOf(features))
+  io.words = args
   // The agent would keep the other commands in memory for as long as it runs.
   const isAgent = args[0] === 'agent'
   const program = isAgent ? programOf([AGENT_COMMAND], io) : buildProgram(features, io)

@@ -31,6 +31,8 @@ export interface CliProcess {
 export class CliIo {
   /** Exit code of the program. A command sets it to fail without an error. */
   exitCode = 0
+  /** The command line as it was typed, without the name of the program. */
+  words: readonly string[] = []
   /** Set before a command runs if it reaches its cluster through ssh. */
   ssh: AgentTransport | null = null
   /** The settings and codes of the features. */

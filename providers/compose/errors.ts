@@ -1,6 +1,6 @@
 /** Identifies the mistakes for which a caller may add a remedy of its own. */
 export type ComposeMistake =
-  | { readonly code: 'required-variable' }
+  | { readonly code: 'required-variable'; readonly name: string }
   | { readonly code: 'repeated-key'; readonly key: string }
   | { readonly code: 'missing-file'; readonly path: string }
 

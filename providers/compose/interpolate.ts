@@ -96,7 +96,7 @@ class Interpolation {
     if (operator.endsWith('?')) {
       const told = (why: string) =>
         `the variable ${name} is required and not set${why === '' ? '' : `: ${why}`}`
-      throw new ComposeError(told(argument), told(written), { code: 'required-variable' })
+      throw new ComposeError(told(argument), told(written), { code: 'required-variable', name })
     }
     return argument
   }

@@ -8,6 +8,8 @@ import { entriesOf, itemsOf, scalarText, writtenText } from './values.ts'
 
 /** Source of files and variables. */
 export interface ComposeReader {
+  /** Required variables without a value are listed in `unset`, so that the caller can name them all. Otherwise the first is thrown. */
+  readonly listsRequired?: boolean
   /** The text of a file; null if it does not exist. Rejects if it cannot be read for another reason. */
   read(path: string): Promise<string | null>
   /** The environment. It takes precedence over `.env`. */

@@ -67,7 +67,13 @@ export async function loadProject(files: readonly string[], reader: ComposeReade
   const given = await givenName(files, reader, variables)
   const name = projectName(given || (reader.folderName ?? basename(resolve('.', folder))))
   values.set(PROJECT_NAME, name)
-  const root = await new Loader(reader, { folder, variables }, remarks).files(files, [])
+  const root = await new Loader(reader, { folder, variables }, remarks)
+    .files(files, [])
+    .catch((error: unknown) => {
+      throw firstRequirement(unset) ?? error
+    })
+  const requirement = firstRequirement(unset)
+  if (requirement && !reader.listsRequired) throw requirement
   const services = new Map<string, Tree & { readonly kind: 'map' }>()
   for (const [key, tree] of entriesOf(root, 'services')) {
     if (tree.kind !== 'map') throw new ComposeError(`${tree.where}: services.${key} is no mapping`)
@@ -79,6 +85,10 @@ export async function loadProject(files: readonly string[], reader: ComposeReade
     [...entriesOf(root, 'networks')].map(([key, tree]) => [key, networkOf(name, key, tree)]),
   )
   return { name, services, networks, root: root && withoutResets(root), variables, asked, ...remarks }
+}
+
+function firstRequirement(unset: readonly UnsetVariable[]): ComposeError | undefined {
+  return unset.find(({ requirement }) => requirement)?.requirement
 }
 
 /** The name that the environment or the last file with one gives the project; "" if none does. */

@@ -36,6 +36,8 @@ export interface UnsetVariable {
   readonly where: string
   /** There, what looks like a variable may be a part of a password. */
   readonly isInEnvFile?: true
+  /** The error of Compose, if the file demands a value. */
+  readonly requirement?: ComposeError
 }
 
 /** What is noticed in the files of a project, and does not keep them from being read. */
@@ -151,7 +153,14 @@ class TreeReader {
       return text
     } catch (error) {
       if (!(error instanceof ComposeError)) throw error
-      throw new ComposeError(`${where}: ${error.message}`, `${where}: ${error.discreet}`, error.mistake)
+      const placed = new ComposeError(
+        `${where}: ${error.message}`,
+        `${where}: ${error.discreet}`,
+        error.mistake,
+      )
+      if (error.mistake?.code !== 'required-variable') throw placed
+      this.#unset.push({ name: error.mistake.name, where, requirement: placed })
+      return ''
     }
   }
 }

@@ -1,4 +1,5 @@
 import { abridged } from '../../../runtime/text.ts'
+import { type Amendment, adding } from '../model/amendment.ts'
 import { type DomainRoute, portText } from '../model/routing.ts'
 import type { LoadedService } from '../spec/load.ts'
 import type { Remark } from '../spec/remark.ts'
@@ -12,6 +13,7 @@ import {
 } from '../spec/routes/own-labels.ts'
 import { webPorts } from '../spec/routes/web-ports.ts'
 import type { DomainWish } from '../spec/settings/domain.ts'
+import { likeliestWebPort } from './guessing.ts'
 import { networkOwnerOf } from './publishing.ts'
 
 const LISTED_MAX = 12
@@ -43,7 +45,8 @@ function targetOf(
     wish.port === undefined && (wish.service ?? before?.service) === before?.service ? before : undefined
   const service = wish.service ?? kept?.service
   const among = services.filter((each) => each.name === (service ?? each.name))
-  const refusal = (message: string): Remark => ({
+  const refusal = (message: string, amendment?: Amendment): Remark => ({
+    ...(amendment && { amendment }),
     where: '',
     message,
     remedy: `name a service and the port in its container: --domain ${name}=${among.length === 1 ? among[0]?.name : 'SERVICE'}:PORT`,
@@ -74,9 +77,24 @@ function targetOf(
   if (kept?.isPortChosen && !stays)
     return refusal(`"${name}" leads to ${portText(kept)}, but the files now have ${listed}`)
   const [first, ...others] = stays ? [kept] : candidates
+  if (first === undefined && (before ?? service ?? named) === undefined)
+    return refusal(`the files show no web port for "${name}"`, {
+      drop: [{ option: '--domain', value: name }],
+      caveat: `the command leaves out "${name}", so nothing answers there; if the project has a website, name its port instead`,
+    })
   if (first === undefined)
     return refusal(`the files show no ${named === undefined ? 'web port' : `port ${named}`} for "${name}"`)
-  if (others.length > 0) return refusal(`"${name}" could lead to several ports: ${listed}`)
+  if (others.length > 0) {
+    const guess = portText(likeliestWebPort(candidates, services))
+    const rest = abridged(
+      candidates.map(portText).filter((each) => each !== guess),
+      LISTED_MAX,
+    )
+    return refusal(`"${name}" could lead to several ports: ${listed}`, {
+      ...adding('--domain', `${name}=${guess}`),
+      caveat: `${guess} is a guess, and every visitor of "${name}" reaches it; you can also name ${rest}`,
+    })
+  }
   return {
     name,
     service: first.service,

@@ -2,6 +2,7 @@ import type { NodeReports } from '../../../discovery/mesh/reports.ts'
 import type { Timers } from '../../../runtime/clock.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import { within } from '../../../runtime/wait.ts'
+import type { RefusalCause } from '../model/amendment.ts'
 import { builtTagsOf, ourTag, parseName, repositoryOf } from '../model/image-names.ts'
 import type { PinnedImage, RegistryLogin } from '../model/version.ts'
 import type { ImageChoice, ImageEvidence } from './choice.ts'
@@ -21,7 +22,7 @@ export interface Pinned {
   readonly texts: Readonly<Record<string, string>>
   /** Why an image may be outdated, for those that may be. */
   readonly doubts?: Readonly<Record<string, string>>
-  readonly refusals: readonly { readonly image: string; readonly message: string; readonly remedy: string }[]
+  readonly refusals: readonly (RefusalCause & { readonly image: string })[]
 }
 
 /** What else `pin` should know. */

@@ -142,6 +142,8 @@ export interface ProjectShape {
   readonly networks?: readonly string[]
   /** What `deploy --domain` has added to the files. Absent without a domain. */
   readonly routing?: Routing
+  /** Variables that are not set count as empty, also in later deploys. */
+  readonly allowsUnset?: true
   /** Absent if no names collide, and in versions from before 0.8.0. */
   readonly names?: DistinctNames
   /**

@@ -9,6 +9,7 @@ import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { whyNoMemory } from './memory.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
 import { place } from './placing.ts'
+import { refusedByHosts } from './port-clash.ts'
 import { isExpendable } from './regrouping.ts'
 
 /* The preconditions that several commands share. */
@@ -99,8 +100,11 @@ export function checked(project: Project, cluster: Cluster): Project {
       whyUnfit(name, liveVersions(project), node, cluster) ?? whyNoMemory(project, node.name, cluster)
     const runsThere = copiesOf(project).some((copy) => copy.node === node.name && copy.version !== null)
     if (reason !== null && (isPinned || runsThere))
-      throw refused(
+      throw refusedByHosts(
         `${reason}; change that, or choose another host with ${runsThere || hasLocalData ? `\`constellation projects move ${name} NODE\`` : '--on'}`,
+        project,
+        cluster,
+        [node.name],
       )
   }
   requireMemoryOnStandby(project, cluster)
@@ -113,7 +117,7 @@ export function checked(project: Project, cluster: Cluster): Project {
     whyNot(project, host, cluster) === null ||
     (isKeptOffByCordon(project, host, cluster) && project.current !== null)
   if (!isPinned && !hosts.some(isUsable))
-    throw refused(`no host can run "${name}": ${whyNoHost(project, cluster)}`)
+    throw refusedByHosts(`no host can run "${name}": ${whyNoHost(project, cluster)}`, project, cluster)
   return project
 }
 

@@ -65,14 +65,24 @@ export function whyUnfit(
   const [source] = mountedBy(versions)
   if (source !== undefined && node.platform !== null && !node.mountsSources)
     return `${node.name} cannot mount the source "${source}": it has files.copies off, or an older release`
+  return whyPortInUse(project, versions, node.name, cluster)
+}
+
+/** Returns which other project has a fixed port of some versions on a host, as a sentence; null if none has. */
+export function whyPortInUse(
+  project: string,
+  versions: readonly Version[],
+  host: string,
+  cluster: Cluster,
+): string | null {
   const ports = portsOf(versions)
-  for (const other of ports.length === 0 ? [] : projectsOn(cluster, node.name)) {
+  for (const other of ports.length === 0 ? [] : projectsOn(cluster, host)) {
     // A port passes from one group to another only while both are stopped.
     const isOwn =
       other.name === project || versions.some(({ shape }) => shape.split?.project === projectOf(other))
-    if (isOwn || !occupies(other, node.name)) continue
+    if (isOwn || !occupies(other, host)) continue
     const taken = portsOf(liveVersions(other)).find((port) => ports.includes(port))
-    if (taken !== undefined) return `the project "${other.name}" has port ${taken} on ${node.name}`
+    if (taken !== undefined) return `the project "${other.name}" has port ${taken} on ${host}`
   }
   return null
 }

@@ -61,12 +61,14 @@ const NOTHING: Meaning = {
  * @param name of the project
  * @param targets where the cluster lets labels send Traefik
  * @param routing the domains to add to the files
+ * @param allowsUnset as `--allow-unset`; files with settings decide that themselves
  */
 export async function analyse(
   bundle: BundleFiles,
   name: string,
   targets?: TargetRules,
   routing?: Routing,
+  allowsUnset?: boolean,
 ): Promise<Analysis> {
   const remarks = new Remarks()
   let meaning = NOTHING
@@ -76,7 +78,7 @@ export async function analyse(
   else if (flaw !== null) remarks.refuse('', flaw, 'send the files as "constellation deploy" does')
   else {
     try {
-      meaning = await meaningOf(bundle, name, remarks, targets, routing)
+      meaning = await meaningOf(bundle, name, remarks, targets, routing, allowsUnset)
     } catch (error) {
       if (!(error instanceof ComposeError)) throw error
       refuse(error, remarks)
@@ -91,10 +93,14 @@ async function meaningOf(
   remarks: Remarks,
   targets?: TargetRules,
   routing?: Routing,
+  isUnsetAllowed?: boolean,
 ): Promise<Meaning> {
   const shipped = new Shipped(bundle)
   const loaded = routedFiles(await loadBundle(bundle, name), routing)
-  checkVariables(loaded, remarks)
+  // The mistakes in the settings are reported further down, unless they only follow from an unset variable.
+  const settings = declaredDeploy(loaded, new Remarks())
+  const allowsUnset = (settings ? settings.allowUnset?.value : isUnsetAllowed) === true
+  checkVariables(loaded, remarks, allowsUnset)
   for (const error of loaded.errors) refuse(error, remarks)
   checkKeys(loaded, remarks)
   const volumes = volumesOf(loaded, remarks)
@@ -121,6 +127,7 @@ async function meaningOf(
     secrets,
     ...(mounted.length > 0 && { sources }),
     ...(routing && { routing }),
+    ...(allowsUnset && { allowsUnset }),
   }
   const declared = declaredDeploy(loaded, remarks)
   return {

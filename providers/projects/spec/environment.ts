@@ -1,3 +1,5 @@
+import type { Amendment } from '../model/amendment.ts'
+
 /** Names and values; undefined = not set. */
 export type Environment = Readonly<Record<string, string | undefined>>
 
@@ -7,6 +9,16 @@ export const OF_THE_USER: ReadonlySet<string> = new Set(['HOME', 'USER', 'LOGNAM
 /** What to do about a path below a home folder that is not known. */
 export const WRITE_IN_FULL =
   'write it out, such as /home/alice: under sudo it could mean either you or root, and through ssh it is not on the hosts'
+
+/** The remedy and the amendment for a home folder that is not known. The command adds the folder, which only it can know. */
+export const NAME_HOME: readonly [string, Amendment] = [
+  `${WRITE_IN_FULL}. Or name it with --home FOLDER`,
+  {
+    add: [{ option: '--home' }],
+    caveat:
+      '--home names your own home folder; if `sudo docker compose` has run the project, its data are below /root',
+  },
+]
 
 /** People also have names of their own such as DOCKER_DATA, so not all of Docker's prefix is among these. */
 const STEERING =

@@ -48,7 +48,13 @@ export async function load(
   { folderName = '', onEnvValue = () => {} }: Pick<ComposeReader, 'folderName' | 'onEnvValue'> = {},
 ): Promise<LoadedProject> {
   const read = bounded(readText)
-  const project = await loadProject(files, { env, folderName, onEnvValue, read: async (path) => read(path) })
+  const project = await loadProject(files, {
+    env,
+    folderName,
+    onEnvValue,
+    listsRequired: true,
+    read: async (path) => read(path),
+  })
   checkSize(project, files[0] ?? '')
   const profiles = (project.variables('COMPOSE_PROFILES') ?? '').split(',').map((each) => each.trim())
   const isChosen = ({ profiles: own }: LoadedService) =>

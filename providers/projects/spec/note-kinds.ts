@@ -63,6 +63,7 @@ export const NOTE_KINDS = {
   'unfit-host': 'always',
   'unpublished-port': 'once',
   'unseen-image': 'once',
+  'unset-variable': 'once',
   'unused-folder': 'data',
   'was-stopped': 'always',
   'working-directory': 'once',

@@ -2,7 +2,8 @@ import { posix } from 'node:path'
 import type { Variables } from '../../compose/interpolate.ts'
 import type { Tree } from '../../compose/tree.ts'
 import { fieldOf, itemsOf, scalarText } from '../../compose/values.ts'
-import { WRITE_IN_FULL } from './environment.ts'
+import type { Amendment } from '../model/amendment.ts'
+import { NAME_HOME } from './environment.ts'
 import { type LoadedProject, pathFrom } from './load.ts'
 import { type Mount, pathBelow, tidy } from './mounts.ts'
 import { quoted, type Remarks } from './remark.ts'
@@ -72,8 +73,8 @@ export function withHome(path: string, variables: Variables): string | null {
 function readVolume(service: string, item: Tree, variables: Variables, remarks: Remarks): Volume | null {
   const { where } = item
   const shown = quoted(fieldOf(item, 'source') ?? fieldOf(item, 'target') ?? item)
-  const refuse = (message: string, remedy: string) => {
-    remarks.refuse(where, `the volume ${shown} ${message}`, remedy)
+  const refuse = (message: string, remedy: string, amendment?: Amendment) => {
+    remarks.refuse(where, `the volume ${shown} ${message}`, remedy, amendment)
     return null
   }
   const read = item.kind === 'map' ? readLong(item) : readShort(scalarText(item))
@@ -92,7 +93,7 @@ function readVolume(service: string, item: Tree, variables: Variables, remarks: 
   if (type !== 'bind') return { ...common, source: read.source, isFolder: true }
   if (read.source === '') return refuse('has no source', 'name a path')
   const source = withHome(read.source, variables)
-  if (source === null) return refuse('lies in a home folder that is not known', WRITE_IN_FULL)
+  if (source === null) return refuse('lies in a home folder that is not known', ...NAME_HOME)
   return { ...common, source: pathFrom(item, source), isFolder: source.endsWith('/') }
 }
 

@@ -1,5 +1,6 @@
 import { chooseBuilt } from '../../../../providers/projects/builds/pins.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
+import { adding } from '../../../../providers/projects/model/amendment.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import { type ImageName, parseName } from '../../../../providers/projects/model/image-names.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
@@ -74,9 +75,10 @@ export async function pinWithBuilds(
   const [images, texts, refusals] = [{ ...others.images }, { ...others.texts }, [...others.refusals]]
   for (const name of Object.keys(texts))
     if (buildable.has(name)) texts[name] += '; it is not built without --build'
+  const amendment = adding('--build')
   for (const [at, refusal] of refusals.entries())
     if (buildable.has(refusal.image))
-      refusals[at] = { ...refusal, remedy: `${refusal.remedy} Or deploy with --build.` }
+      refusals[at] = { ...refusal, remedy: `${refusal.remedy} Or deploy with --build.`, amendment }
   for (const image of built) {
     const evidence = {
       ...cluster,
@@ -85,7 +87,7 @@ export async function pinWithBuilds(
       earlier: earlierOf(image),
     }
     const choice = followsUnbuilt ? FOLLOWS : chooseBuilt(evidence)
-    if ('message' in choice) refusals.push({ image, ...choice })
+    if ('message' in choice) refusals.push({ image, ...choice, ...(!wishes.has(image) && { amendment }) })
     else [images[image], texts[image]] = [choice.image, choice.text]
   }
   const doubts = { ...others.doubts }

@@ -34,7 +34,7 @@ export function negationOf({ flag, negation }: Flagged & { readonly negation: st
 }
 
 /** Returns the parser for one value of a setting, which throws InvalidArgumentError. */
-export function parserOf<Value>({ kind }: Setting<Value>): (text: string) => Value {
+export function parserOf<Value>({ kind }: Pick<Setting<Value>, 'kind'>): (text: string) => Value {
   return (text) => {
     try {
       return kind.parse(text)

@@ -21,10 +21,10 @@ export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): re
     ...unreachable(context, inquiry),
     ...missingSecrets(context, inquiry),
     ...missingSources(context, inquiry),
-    ...inquiry.pinned.refusals.map(({ image, message, remedy }) => {
+    ...inquiry.pinned.refusals.map(({ image, message, ...advice }) => {
       const service = inquiry.analysis.shape.services.find((each) => each.image === image)
       const where = inquiry.outlines.get(service?.name ?? '')?.where ?? null
-      return { where, message: `the image ${JSON.stringify(image)}: ${message}`, remedy }
+      return { where, message: `the image ${JSON.stringify(image)}: ${message}`, ...advice }
     }),
     ...ofCluster(context, levelFor(inquiry)),
   ]

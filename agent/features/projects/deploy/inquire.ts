@@ -29,6 +29,7 @@ import { withDistinctNames } from './names/distinct.ts'
 import { outlinesOf } from './outline.ts'
 import { contradictionsOf } from './settings/contradictions.ts'
 import { declaredRequest } from './settings/flags.ts'
+import { withHomeInForce } from './settings/home.ts'
 import { differsOnlyInSettings } from './settings/same-version.ts'
 import { surveyFor } from './survey.ts'
 
@@ -39,10 +40,11 @@ import { surveyFor } from './survey.ts'
 export async function inquire(
   context: ProjectsContext,
   name: string,
-  given: DeployRequest,
+  sent: DeployRequest,
   { from, signal }: { readonly from: FromSource | null; readonly signal: AbortSignal },
 ): Promise<ProjectInquiry> {
   const old = context.store.projects.values.get(name)
+  const given = await withHomeInForce(context, name, sent)
   const routed = await analyseWithDomains(context, name, given, signal)
   const read = withContradictions(
     given,

@@ -1,3 +1,4 @@
+import type { Amendment } from '../../../../providers/projects/model/amendment.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import type { NoteKind } from '../../../../providers/projects/spec/note-kinds.ts'
@@ -8,6 +9,12 @@ import { declaredVolumes, knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
 import { poolNotes } from './pool-notes.ts'
 
+const WITHOUT_STANDBY: Amendment = {
+  drop: ['--standby', '--standby-on', '--takeover'].map((option) => ({ option })),
+  caveat:
+    'the command leaves out the standby; what a container writes outside a volume is lost when it is replaced',
+}
+
 /** Refuses a standby that has nothing to copy, and says what becomes of a pool that was found on a host. */
 export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: DeployChange): PlanRemarks {
   const {
@@ -16,7 +23,8 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
     standby: { found, support = [] },
   } = inquiry
   const remarks: PlanRemarks = { refusals: [], notes: [] }
-  const refuse = (message: string, remedy: string) => remarks.refusals.push({ where: null, message, remedy })
+  const refuse = (message: string, remedy: string, amendment?: Amendment) =>
+    remarks.refusals.push({ where: null, message, remedy, ...(amendment && { amendment }) })
   const note = (message: string, kind: NoteKind = 'found-data') =>
     remarks.notes.push({ where: null, message, kind })
   if (next.standby && !knownItems(inquiry, version).some(({ scope }) => scope === 'local')) {
@@ -24,6 +32,8 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
       refuse(
         `"${name}" has no local data, so a standby has nothing to copy`,
         `${old?.standby || found ? 'first deploy the version with data with --no-standby' : 'leave out --standby'}; another host takes over a project without local data anyway`,
+        // In a split project the same options may protect the data of another group.
+        old?.standby || found || version.shape.split ? undefined : WITHOUT_STANDBY,
       )
     else if (next.standby.isWanted)
       note(

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { routingOf } from '../../../../providers/projects/domains/claims.ts'
+import { routingOf, versionInForce } from '../../../../providers/projects/domains/claims.ts'
 import { portsToUnpublish } from '../../../../providers/projects/domains/publishing.ts'
 import { resolveDomain } from '../../../../providers/projects/domains/resolve.ts'
 import { DOMAINS_MAX, type Routing } from '../../../../providers/projects/model/routing.ts'
@@ -29,13 +29,14 @@ export interface RoutedAnalysis {
 export async function analyseWithDomains(
   context: ProjectsContext,
   name: string,
-  { bundle, domains: flags = {} }: DeployRequest,
+  { bundle, allowUnset, domains: flags = {} }: DeployRequest,
   signal: AbortSignal,
 ): Promise<RoutedAnalysis> {
   const old = context.store.projects.values.get(name)
   const before = routingOf(old)
   const remarks = new Remarks()
-  const read = (routing?: Routing) => analyse(bundle, name, context.targetRules(), routing)
+  const allowsUnset = allowUnset ?? versionInForce(old)?.shape.allowsUnset
+  const read = (routing?: Routing) => analyse(bundle, name, context.targetRules(), routing, allowsUnset)
   const plain = await read()
   const declared = isolationOf(old) === undefined ? plain.declared : undefined
   const asked = declared ? domainsIn(declared) : flags
@@ -143,6 +144,7 @@ function wishesAfter(
       '',
       '--unpublish applies to the ports of domains, and the project has none',
       'add --domain NAME',
+      { drop: [{ option: '--unpublish' }] },
     )
   return [...wishes.values()].sort((a, b) => compareText(a.name, b.name))
 }

@@ -1,7 +1,7 @@
 /* Finds the lines that give a project the settings that it has now. It is the reverse of `deploy/settings/flags.ts`. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { routingOf } from '../../../../providers/projects/domains/claims.ts'
+import { routingOf, versionInForce } from '../../../../providers/projects/domains/claims.ts'
 import { resolveDomain } from '../../../../providers/projects/domains/resolve.ts'
 import type { BackupPolicy, DatabaseDump } from '../../../../providers/projects/model/backups/policy.ts'
 import { splitOf } from '../../../../providers/projects/model/groups.ts'
@@ -56,6 +56,7 @@ export function exportedSettings(
     domains: routing?.domains.map((route) => shortestWish(route, written)),
     standbyInclude: [...new Set(groups.flatMap(({ standbyInclude = [] }) => standbyInclude))],
     takeover: groups.find(({ takeover }) => takeover === 'manual')?.takeover,
+    allowUnset: versionInForce(main)?.shape.allowsUnset,
     healthyWithin: main.healthyWithinMs,
     autoUpdate: main.autoUpdate?.window,
   })

@@ -9,6 +9,7 @@ import { requirePrivatePaths } from '../../spec/isolation.ts'
 import type { Cluster } from '../cluster.ts'
 import { refused } from '../placement-change.ts'
 import { place } from '../placing.ts'
+import { refusedByHosts } from '../port-clash.ts'
 import { poolReportOf, standbyCandidates, whyNotStandby } from './choosing.ts'
 
 /** What the flags of a deploy say about the standby. Omitted fields keep their values. */
@@ -225,7 +226,8 @@ function hostOf(
     // After a takeover the same command names the holder, and still means the same pair of hosts.
     if (old !== undefined && (on === old.node || (on === holder && old.isChosen))) return { isChosen: true }
     const reason = whyNotStandby(project, holder, on, cluster) ?? obstacles?.get(on)
-    if (reason !== undefined) throw refused(`${on} cannot be the standby: ${reason}`)
+    if (reason !== undefined)
+      throw refusedByHosts(`${on} cannot be the standby: ${reason}`, project, cluster, [on])
     return { node: on, isChosen: true }
   }
   if (old !== undefined) return on === 'any' ? { isChosen: false } : {}
@@ -235,7 +237,9 @@ function hostOf(
   const other = cluster.nodes.find(({ name, platform }) => name !== holder && platform !== null)
   const reason =
     obstacles?.get(candidates[0] ?? '') ?? (other && whyNotStandby(project, holder, other.name, cluster))
-  throw refused(
+  throw refusedByHosts(
     `no host can be the standby: ${reason ?? 'add a second host with `sudo constellation invite`, or with `sudo constellation setup --projects` on a member; until then, leave out --standby'}`,
+    project,
+    cluster,
   )
 }

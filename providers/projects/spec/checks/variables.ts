@@ -2,16 +2,26 @@ import { posix } from 'node:path'
 import { abridged } from '../../../../runtime/text.ts'
 import type { Tree, UnsetVariable } from '../../../compose/tree.ts'
 import { fieldOf, writtenText } from '../../../compose/values.ts'
-import { isReserved, OF_THE_USER, WRITE_IN_FULL } from '../environment.ts'
-import { environmentOf, type LoadedProject, SET_IT } from '../load.ts'
+import { type Amendment, adding } from '../../model/amendment.ts'
+import { isReserved, NAME_HOME, OF_THE_USER, WRITE_IN_FULL } from '../environment.ts'
+import { environmentOf, type LoadedProject, remarkOf, SET_IT } from '../load.ts'
 import type { Remarks } from '../remark.ts'
 
 /** Compose has these on a host, where they would beat `.env` and defaults. */
 const OF_THE_HOST = ['PATH', 'DOCKER_HOST', 'DOCKER_CONFIG']
 const NAMES_SHOWN_MAX = 5
+const ALLOW_UNSET: Amendment = {
+  ...adding('--allow-unset'),
+  caveat:
+    'with --allow-unset these variables are empty, even in a password or a path; set those that need a value in .env',
+}
 
-/** Refuses variables that are not set where it matters: Compose would put nothing in their place, also in paths and passwords. */
-export function checkVariables({ project, services, unset }: LoadedProject, remarks: Remarks): void {
+/** Refuses variables that are not set where it matters: Compose would put nothing in their place, also in paths and passwords. With `allowsUnset` it notes them. */
+export function checkVariables(
+  { project, services, unset }: LoadedProject,
+  remarks: Remarks,
+  allowsUnset: boolean,
+): void {
   const idle = new Set(project.root === null ? [] : [...walk(project.root)].map(({ where }) => where))
   const tops = project.root?.kind === 'map' ? [...project.root.entries] : []
   const used = [
@@ -28,12 +38,18 @@ export function checkVariables({ project, services, unset }: LoadedProject, rema
     const remedy = `give the variable another name; write $$${name} for that of the container`
     remarks.refuse(where, `the files use the variable ${name}, which would get the agent's value`, remedy)
   }
-  const wanted = unset.filter(({ where }) => !idle.has(where))
+  const wanted = [
+    // Compose demands a required variable even for a service that does not run.
+    ...unset.filter(({ requirement }) => requirement),
+    ...unset.filter(({ where, requirement }) => !requirement && !idle.has(where)),
+  ]
+  const isAllowed = (each: UnsetVariable): boolean => allowsUnset && mayBeEmpty(each)
   for (const each of wanted) {
-    if (each.isInEnvFile || !named.has(each.name)) refuseUnset(each, remarks)
+    const report = isAllowed(each) ? noteUnset : refuseUnset
+    if (each.isInEnvFile || !named.has(each.name)) report(each, remarks)
     if (!each.isInEnvFile) named.add(each.name)
   }
-  for (const { where } of wanted) remarks.settle(where)
+  for (const each of wanted) if (!isAllowed(each)) remarks.settle(each.where)
   notePwd(used, remarks)
   for (const service of services.values()) {
     const empty = [...environmentOf(service, project)].flatMap(([name, value]) =>
@@ -50,18 +66,38 @@ export function checkVariables({ project, services, unset }: LoadedProject, rema
   }
 }
 
-function refuseUnset({ name, where, isInEnvFile }: UnsetVariable, remarks: Remarks): void {
-  if (isInEnvFile) {
-    const remedy =
-      'if the $ belongs to the value, put the value in single quotes; else write the variable out'
-    remarks.refuse(where, 'this value uses a variable that is not set', remedy)
-    return
-  }
-  const remedy = OF_THE_USER.has(name)
-    ? WRITE_IN_FULL
-    : `${isReserved(name) ? 'set it in .env' : SET_IT}; or write \${${name}:-} if it may be empty, or $$ for a dollar sign`
-  const why = isReserved(name) ? 'is not taken from your environment' : 'is not set'
-  remarks.refuse(where, `the variable ${name} ${why}`, remedy)
+/** Compose would have a value for a variable of the user and may have one for a reserved variable, so those never count as empty. */
+function mayBeEmpty({ name, requirement }: UnsetVariable): boolean {
+  return requirement === undefined && !OF_THE_USER.has(name) && !isReserved(name)
+}
+
+function noteUnset({ name, where, isInEnvFile }: UnsetVariable, remarks: Remarks): void {
+  const subject = isInEnvFile ? `a variable in ${where}` : name
+  remarks.note(where, `${subject} is not set, and counts as empty`, '', { kind: 'unset-variable', subject })
+}
+
+function refuseUnset(variable: UnsetVariable, remarks: Remarks): void {
+  const { name, where, isInEnvFile, requirement } = variable
+  const message = `the variable ${name} is not set`
+  if (requirement) remarks.refuse(where, remarkOf(requirement).message, SET_IT)
+  else if (name === 'HOME') remarks.refuse(where, message, ...NAME_HOME)
+  else if (isInEnvFile)
+    remarks.refuse(
+      where,
+      'this value uses a variable that is not set',
+      'if the $ belongs to the value, put the value in single quotes; else write the variable out',
+      mayBeEmpty(variable) ? ALLOW_UNSET : undefined,
+    )
+  else if (OF_THE_USER.has(name)) remarks.refuse(where, message, WRITE_IN_FULL)
+  else if (isReserved(name))
+    remarks.refuse(where, `the variable ${name} is not taken from your environment`, 'set it in .env')
+  else
+    remarks.refuse(
+      where,
+      message,
+      `${SET_IT}; or add --allow-unset if it may be empty, or write $$ for a dollar sign`,
+      ALLOW_UNSET,
+    )
 }
 
 function notePwd(used: readonly Tree[], remarks: Remarks): void {

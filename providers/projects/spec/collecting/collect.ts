@@ -23,6 +23,8 @@ export interface CollectOptions {
   readonly profiles?: readonly string[] | undefined
   /** In place of the name that Compose would give the project. */
   readonly name?: string | undefined
+  /** In place of `HOME`. */
+  readonly home?: string | undefined
   /** In place of the caller's machine. */
   readonly disk?: ProjectDisk
 }
@@ -76,6 +78,7 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
   const gathering = new FileGatherer(disk, folder)
   const env: Environment = {
     ...offered(found.env),
+    ...(options.home && { HOME: options.home }),
     ...(options.profiles?.length && { COMPOSE_PROFILES: options.profiles.join(',') }),
   }
   const told = options.name ?? found.env.COMPOSE_PROJECT_NAME

@@ -15,6 +15,11 @@ const MENTION = new RegExp(
   'g',
 )
 
+/** Tells whether a flag changes a setting that a file can have. */
+export function isSettingFlag(flag: string): boolean {
+  return BY_FLAG.has(flag.replace(/^--(no|remove)-/, '--'))
+}
+
 /** Rewords advice that names flags of `deploy` for a project whose file has the settings, where those flags would be refused. */
 export function adviceForFile(text: string): string {
   return text.replace(

@@ -115,6 +115,14 @@ export const DEPLOY_SETTINGS = {
     byDefault: 'auto',
     kind: kinds.TAKEOVER,
   },
+  allowUnset: {
+    key: 'allow_unset',
+    flag: '--allow-unset',
+    description: 'treat variables that are not set as empty, as Compose does',
+    negation: 'refuse them again',
+    byDefault: 'false',
+    kind: kinds.SWITCH,
+  },
   healthyWithin: {
     key: 'healthy_within',
     flag: '--healthy-within <duration>',

@@ -120,6 +120,13 @@ t.test('a holder that has lost the lease deploys nothing', async (t) => {
   t.same(causes(), ['c1'])
 })
 
+t.test('--allow-unset also counts for the variables of later revisions', async (t) => {
+  const { begin, take, causes } = await following(t)
+  await begin({ allowUnset: true })
+  await take(release('2$NEW'))
+  t.same(causes(), ['c1', 'c2'])
+})
+
 t.test('the variables and logins of the command are kept, and those of the agent are not used', async (t) => {
   const { begin, take, finish, standing, context, record, root } = await following(t)
   const given = { variables: { A: 'a' }, logins: [{ registry: 'ghcr.io', username: 'u', password: 'p' }] }

@@ -61,6 +61,7 @@ const SAMPLES: Record<string, [string[], string[]]> = {
   ],
   standby_include: [['/srv', '[/a, /b]'], ['[./a]']],
   takeover: [['auto', 'manual'], ['true']],
+  allow_unset: [['true'], ['A']],
   healthy_within: [
     ['5m', '1m30s'],
     ['300', 'soon'],

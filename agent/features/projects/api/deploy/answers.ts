@@ -162,6 +162,7 @@ const DEPLOY_OPTIONS = {
     ),
   ),
   ungroup: Type.Optional(flag('Forget which services earlier deploys have placed')),
+  allowUnset: Type.Optional(flag('Treat variables that are not set as empty. It stays in force')),
   strategy: Type.Optional(StrategySchema),
   standby: Type.Optional(StandbyRequest),
   autoUpdate: Type.Optional(

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander'
+import { ABSOLUTE_PATH } from '../../../../../providers/projects/spec/settings/kinds.ts'
 import { DEPLOY_SETTINGS as SETTINGS } from '../../../../../providers/projects/spec/settings/table.ts'
 import { duration, nonEmpty, repeated } from '../../../../cli/argument-values.ts'
 import { clientCommand } from '../../../../cli/client-command.ts'
@@ -52,6 +53,11 @@ export function deployCommand(io: CliIo): Command {
         'as --build, even if nothing has changed: pull the base images, and use no cache',
       ).implies({ build: true }),
     )
+    .option(
+      '--home <folder>',
+      'what ~ and HOME mean in the files; later deploys with sudo or --ssh keep it',
+      parserOf({ kind: ABSOLUTE_PATH }),
+    )
     .option('--name <project>', 'name of the project (default: as Compose chooses it)', projectName)
     .optionsGroup('Settings that stay in force (x-constellation in the file can hold them):')
     .addOption(optionOf(SETTINGS.domains, repeated))
@@ -75,6 +81,8 @@ export function deployCommand(io: CliIo): Command {
     .addOption(optionOf(SETTINGS.takeover))
     .addOption(optionOf(SETTINGS.failback))
     .addOption(onlyInFullHelp(negationOf(SETTINGS.failback)))
+    .addOption(optionOf(SETTINGS.allowUnset))
+    .addOption(onlyInFullHelp(negationOf(SETTINGS.allowUnset)))
     .addOption(optionOf(SETTINGS.healthyWithin))
     .addOption(optionOf(SETTINGS.autoUpdate, nonEmpty))
     .addOption(negationOf(SETTINGS.autoUpdate))
@@ -103,6 +111,6 @@ export function deployCommand(io: CliIo): Command {
     .option(...DETACH_OPTION)
     .option(...JSON_OPTION)
     .action(async (path: string | undefined, options: DeployOptions) =>
-      (await import('./deploy.ts')).runDeploy(io, path ?? '.', options),
+      (await import('./deploy.ts')).runDeploy(io, path ?? '.', options, () => deployCommand(io)),
     )
 }

@@ -1,3 +1,4 @@
+import type { Command } from 'commander'
 import { loginsFor } from '../../../../../providers/projects/images/logins.ts'
 import type { HostSelector, Placement } from '../../../../../providers/projects/model/project.ts'
 import { analyse } from '../../../../../providers/projects/spec/analyse.ts'
@@ -29,8 +30,10 @@ import { goalAfter, type WatchGoal } from '../watching/goals.ts'
 import { thenStandby } from '../watching/standby-goal.ts'
 import { watchChange } from '../watching/watch.ts'
 import { type DeployBackupOptions, firstBackupLines, withBackupSteps } from './backups.ts'
+import { DeployCommandLine } from './command-line.ts'
 import { confirmLosses, confirmPlan } from './confirm-plan.ts'
-import { planLines, refusalLines, refusedText } from './plan.ts'
+import { planLines } from './plan.ts'
+import { answerRefusal } from './refusal.ts'
 import { shortPlanLines } from './short-plan.ts'
 
 const LASTING_KEYS = ['backup', 'standby', 'takeover', 'auto_update', 'healthy_within']
@@ -42,6 +45,8 @@ export interface DeployOptions
     DeployBackupOptions {
   readonly file?: readonly string[]
   readonly profile?: readonly string[]
+  readonly home?: string
+  readonly allowUnset?: boolean
   readonly verbose?: boolean
   readonly build?: boolean
   readonly name?: string
@@ -65,17 +70,39 @@ export interface DeployOptions
 interface PreparedDeploy {
   readonly name: string
   readonly notes: DeployPlan['notes']
+  readonly warnings: readonly string[]
   readonly request: DeployRequest
   /** The flags, together with those for builds that are still in force. */
   readonly options: DeployOptions
   readonly builds: BuildInputs | undefined
 }
 
-/** `constellation deploy`. The agent gets the request twice: for the plan, and then to carry out exactly that plan. */
-export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): Promise<void> {
+/** A request whose images are built, its plan, and the call that sends it again. */
+interface PlannedRequest {
+  readonly request: DeployRequest | ProjectFollowRequest
+  readonly answered: DeployPlan
+  readonly put: (request: DeployRequest | ProjectFollowRequest) => Promise<DeployAnswer>
+}
+
+/** `constellation deploy`. @param newCommand creates the definition of the command, to parse the words that a refusal proposes */
+export async function runDeploy(
+  io: CliIo,
+  path: string,
+  flags: DeployOptions,
+  newCommand: () => Command,
+): Promise<void> {
   checkDomains(flags)
   const api = await connectPrivately(flags, io, 'the files and logins of a project')
-  const { name, notes, options, builds, request: whole } = await requestOf(io, api, path, flags)
+  await deploy(io, api, path, flags, new DeployCommandLine(io.words, newCommand))
+}
+
+/** Asks for the first plan. Unless this is a dry run, it builds the images and may offer a restore before that. */
+async function firstPlan(
+  io: CliIo,
+  api: ApiClient,
+  path: string,
+  { name, options, builds, request: whole }: PreparedDeploy,
+): Promise<PlannedRequest> {
   const { from, file = [], buildOn } = options
   let request =
     from === undefined
@@ -91,7 +118,21 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
       (await put({ ...request, builds: wishes, dryRun: true })).plan
     request = { ...request, builds: await buildImages(io, { api, name, builds, planWith, options }) }
   }
-  let answered = (await put({ ...request, dryRun: true })).plan
+  return { request, put, answered: (await put({ ...request, dryRun: true })).plan }
+}
+
+/** The agent gets the request twice: for the plan, and then to carry out exactly that plan. */
+async function deploy(
+  io: CliIo,
+  api: ApiClient,
+  path: string,
+  flags: DeployOptions,
+  line: DeployCommandLine,
+): Promise<void> {
+  const prepared = await requestOf(io, api, path, flags)
+  const { notes, options, warnings, request: whole } = prepared
+  io.note(warnings.map((warning) => `warning: ${warning}`))
+  let { request, answered, put } = await firstPlan(io, api, path, prepared)
   if (await askToUnpublish(io, answered, options)) {
     request = { ...request, domains: { ...request.domains, unpublish: true } }
     answered = (await put({ ...request, dryRun: true })).plan
@@ -104,15 +145,26 @@ export async function runDeploy(io: CliIo, path: string, flags: DeployOptions): 
   const unsent = 'notes' in request ? [] : notes
   const plan = { ...answered, notes: [...answered.notes, ...unsent] }
   const linesOf = options.verbose === true ? planLines : shortPlanLines
-  const isLast = options.dryRun === true || plan.refusals.length > 0
-  if (options.json === true && isLast) io.writeJson({ plan, project: null })
   if (plan.refusals.length > 0) {
-    io.note(refusalLines(plan.refusals))
-    throw new CliError('CLI_FAILED', refusedText(plan))
+    const planOf = async (other: DeployCommandLine): Promise<DeployPlan> => {
+      const trial = await requestOf(io, api, path, { ...other.options<DeployOptions>(), dryRun: true })
+      return (await firstPlan(io, api, path, trial)).answered
+    }
+    const agreed = await answerRefusal(io, {
+      plan,
+      line,
+      options,
+      planOf,
+      variables: variablesTaken(whole, options),
+    })
+    if (agreed !== null) return deploy(io, api, path, agreed.options<DeployOptions>(), agreed)
+    io.exitCode = 1
+    return
   }
+  if (options.json && options.dryRun) io.writeJson({ plan, project: null })
   const tell = (lines: readonly string[]): void => (options.json === true ? undefined : io.print(lines))
-  tell([...linesOf(plan), ...sentAlong(whole, from !== undefined), ''])
-  if (isLast)
+  tell([...linesOf(plan), ...sentAlong(whole, options), ''])
+  if (options.dryRun)
     return tell([
       plan.changesNothing ? 'This would change nothing.' : 'This was a dry run, so nothing has changed.',
     ])
@@ -170,6 +222,7 @@ async function requestOf(
     files: flags.file,
     profiles: flags.profile,
     name: flags.name,
+    home: flags.home,
   })
   const { name, folder, bundle, filledFolders, notes } = collected
   const options =
@@ -198,7 +251,6 @@ async function requestOf(
       .concat(builds?.bases ?? []),
     env,
   )
-  io.note(warnings.map((warning) => `warning: ${warning}`))
   const { on, copies, cpu, once: isOnce, failback: failsBack } = options
   const { standby: isWanted, standbyOn, takeover, standbyInclude: includes } = options
   const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes })
@@ -216,6 +268,7 @@ async function requestOf(
     ...given({
       services,
       ungroup: options.ungroup,
+      allowUnset: options.allowUnset,
       autoUpdate: options.autoUpdate,
       healthyWithinMs: options.healthyWithin,
     }),
@@ -225,6 +278,7 @@ async function requestOf(
     options,
     builds,
     request,
+    warnings,
     notes: notes.map(planNoteOf),
   }
 }
@@ -259,10 +313,17 @@ function goalOf(plan: DeployPlan, project: ProjectDetail, isStandbyNamed: boolea
   return goal
 }
 
+/** Returns the names of the variables that the files take from the caller's environment. */
+function variablesTaken({ bundle }: DeployRequest, { home, profile }: DeployOptions): readonly string[] {
+  const fromElsewhere = ['PWD', home && 'HOME', profile && 'COMPOSE_PROFILES']
+  return Object.keys(bundle.variables).filter((name) => !fromElsewhere.includes(name))
+}
+
 /** What comes from outside the files is easily missed, and `sudo` hides most of it. Only the names are shown. */
-function sentAlong({ bundle: { variables, logins } }: DeployRequest, isKept: boolean): readonly string[] {
-  const names = Object.keys(variables).filter((name) => name !== 'PWD')
-  return section(isKept ? 'Keeps' : 'Sends', [
+function sentAlong(request: DeployRequest, options: DeployOptions): readonly string[] {
+  const { logins } = request.bundle
+  const names = variablesTaken(request, options)
+  return section(options.from === undefined ? 'Sends' : 'Keeps', [
     ...(names.length === 0 ? [] : [`${names.join(', ')} from your environment`]),
     ...(logins.length === 0 ? [] : [`your login for ${logins.map(({ registry }) => registry).join(', ')}`]),
   ])

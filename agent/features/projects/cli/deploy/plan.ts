@@ -57,10 +57,10 @@ export function planLines(plan: DeployPlan): readonly string[] {
   ]
 }
 
-/** Returns the remedy of each refusal, with its place and reason indented below. */
+/** Returns each remedy once, with the places and reasons of its refusals indented below. */
 export function refusalLines(refusals: readonly Refusal[]): readonly string[] {
-  return refusals.flatMap((refusal) =>
-    refusal.remedy ? [refusal.remedy, `  ${placed(refusal)}`] : [placed(refusal)],
+  return [...Map.groupBy(refusals, ({ remedy }) => remedy)].flatMap(([remedy, alike]) =>
+    remedy ? [remedy, ...alike.map((refusal) => `  ${placed(refusal)}`)] : alike.map(placed),
   )
 }
 

@@ -1,4 +1,4 @@
-import { adviceForFile } from '../../../../../providers/projects/spec/settings/advice.ts'
+import { adviceForFile, isSettingFlag } from '../../../../../providers/projects/spec/settings/advice.ts'
 import type { DeployPlan } from '../../api/deploy/answers.ts'
 
 /** Has the plan of files with settings advise lines in place of flags. A refusal about a setting gets the place of the key. */
@@ -13,10 +13,19 @@ export function withAdviceForFile(plan: DeployPlan): DeployPlan {
       message: adviceForFile(note.message),
       ...(note.brief && { brief: adviceForFile(note.brief) }),
     })),
-    refusals: refusals.map((refusal) => {
+    refusals: refusals.map(({ amendment, ...refusal }) => {
       const [message, remedy] = [adviceForFile(refusal.message), adviceForFile(refusal.remedy)]
       const isReworded = message !== refusal.message || remedy !== refusal.remedy
-      return { ...refusal, where: refusal.where ?? (isReworded ? settingsAt : null), message, remedy }
+      // An option for a setting would contradict the file.
+      const uses = [...(amendment?.add ?? []), ...(amendment?.drop ?? [])]
+      const usable = amendment && !uses.some(({ option }) => isSettingFlag(option)) && { amendment }
+      return {
+        ...refusal,
+        ...usable,
+        where: refusal.where ?? (isReworded ? settingsAt : null),
+        message,
+        remedy,
+      }
     }),
   }
 }

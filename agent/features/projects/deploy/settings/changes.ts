@@ -1,4 +1,4 @@
-import { routingOf } from '../../../../../providers/projects/domains/claims.ts'
+import { routingOf, versionInForce } from '../../../../../providers/projects/domains/claims.ts'
 import { isSplit, labelOf, splitOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { isRemoved } from '../../../../../providers/projects/model/record.ts'
@@ -49,6 +49,7 @@ function ofProject(record: Project | undefined, other: Project | undefined): rea
   return [
     shown(SETTINGS.domains, ...domains.map((route) => (isRedirected(route) ? route : { name: route.name }))),
     shown(SETTINGS.unpublish, unpublish),
+    shown(SETTINGS.allowUnset, versionInForce(record)?.shape.allowsUnset),
     shown(SETTINGS.healthyWithin, record?.healthyWithinMs),
     shown(SETTINGS.autoUpdate, record?.autoUpdate?.window),
   ]

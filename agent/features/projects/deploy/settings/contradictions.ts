@@ -48,6 +48,7 @@ export function contradictionsOf(request: DeployRequest, declared: DeclaredDeplo
     ...ofPlacement({ ...placement, ...(host !== undefined && { standby: host }) }, declared, top),
     ...compared(SETTINGS.standbyInclude, includes, declared.standbyInclude, top),
     ...compared(SETTINGS.takeover, standby.takeover, declared.takeover, top),
+    ...compared(SETTINGS.allowUnset, request.allowUnset, declared.allowUnset, top),
     ...compared(SETTINGS.healthyWithin, healthyWithinMs, declared.healthyWithin, top),
     ...compared(SETTINGS.autoUpdate, window, declared.autoUpdate, top),
     ...Object.entries(services).flatMap(([name, wish]) => {

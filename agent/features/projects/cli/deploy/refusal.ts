@@ -1,0 +1,96 @@
+/*
+ * The answer to a refused deploy. One cause can hide another, as a domain without a port hides that port 443 is in use. So the command
+ * applies the amendments of the refusals and asks for another plan, until a plan is accepted or no amendment changes anything.
+ */
+
+import type { Amendment } from '../../../../../providers/projects/model/amendment.ts'
+import { adviceOf } from '../../../../../runtime/errors.ts'
+import { outputOf } from '../../../../../runtime/program.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import { Dialogue } from '../../../../cli/setup/dialogue.ts'
+import type { DeployPlan, Refusal } from '../../api/deploy/answers.ts'
+import type { DeployCommandLine } from './command-line.ts'
+import { placed } from './note-lines.ts'
+import { refusalLines, refusedText } from './plan.ts'
+import { shortPlanLines } from './short-plan.ts'
+
+const PLANS_MAX = 8
+
+/** A deploy whose plan has refusals. */
+interface RefusedDeploy {
+  readonly plan: DeployPlan
+  readonly line: DeployCommandLine
+  readonly options: { readonly json?: boolean; readonly yes?: boolean }
+  /** The names of the variables that the files take from the environment. */
+  readonly variables: readonly string[]
+  /** Returns the plan of another command. It asks nobody, builds nothing and changes nothing. */
+  readonly planOf: (line: DeployCommandLine) => Promise<DeployPlan>
+}
+
+/** The causes that other options remove, those that remain, and the last command that was planned. */
+interface AmendedDeploy extends Pick<RefusedDeploy, 'plan' | 'line'> {
+  readonly removed: readonly Refusal[]
+  readonly remaining: readonly Refusal[]
+}
+
+/** Prints all causes of a refusal, and the command that is accepted if there is one. Returns that command if a person wants it run. */
+export async function answerRefusal(io: CliIo, refused: RefusedDeploy): Promise<DeployCommandLine | null> {
+  const { options, variables } = refused
+  const { removed, remaining, line, plan } = await amendedDeploy(io, refused)
+  const causes = [...removed, ...remaining]
+  const command = remaining.length === 0 ? line.text(io.env, variables) : null
+  if (options.json) io.writeJson({ plan: refused.plan, project: null, causes, command })
+  io.note([
+    ...refusalLines(removed),
+    ...(removed.length > 0 && remaining.length > 0 ? ['', 'These remain even with other options:'] : []),
+    ...refusalLines(remaining),
+    `constellation: ${refusedText({ project: plan.project, refusals: causes })}`,
+  ])
+  if (command === null) return null
+  const caveats = new Set(removed.flatMap(({ amendment }) => amendment?.caveat ?? []))
+  if (variables.length > 0) caveats.add(`the command needs ${variables.join(', ')} in its environment again`)
+  io.note([
+    '',
+    // A deploy does not wait after its plan, so the user must see beforehand what happens to a project that runs.
+    ...(plan.from === null ? [] : ['The command below has this plan:', ...shortPlanLines(plan), '']),
+    ...[...caveats].map((caveat) => `note: ${caveat}`),
+    'This command is accepted:',
+    `  ${command}`,
+  ])
+  // With --yes the user has agreed to the typed command only, and wants no question.
+  using dialogue = options.json || options.yes ? null : Dialogue.on(io)
+  return /^y(es)?$/i.test((await dialogue?.ask(['Run it now? [y/N]'])) ?? '') ? line : null
+}
+
+async function amendedDeploy(io: CliIo, { plan, line, planOf }: RefusedDeploy): Promise<AmendedDeploy> {
+  const seen = new Map<string, Refusal>()
+  const tried = new Set([line.words.join('\0')])
+  let remaining: readonly Refusal[] = plan.refusals
+  while (remaining.length > 0 && tried.size <= PLANS_MAX) {
+    for (const refusal of remaining) {
+      const amendment = refusal.amendment && (await withHomeFolder(io, refusal.amendment))
+      if (amendment && line.accepts(amendment)) line = line.amended(amendment)
+      seen.set(placed(refusal), { ...refusal, ...(amendment && { amendment }) })
+    }
+    if (tried.has(line.words.join('\0'))) break
+    tried.add(line.words.join('\0'))
+    try {
+      plan = await planOf(line)
+      remaining = plan.refusals
+    } catch (error) {
+      if (!(error instanceof Error && 'code' in error)) throw error
+      const { problem: message, remedy } = adviceOf(error)
+      remaining = [...remaining.filter(({ amendment }) => !amendment), { where: null, message, remedy }]
+      break
+    }
+  }
+  for (const refusal of remaining) seen.delete(placed(refusal))
+  return { removed: [...seen.values()], remaining, line, plan }
+}
+
+/** Gives `--home` the folder of the user who has called sudo, which the agent cannot know. That of a laptop is on no host. */
+async function withHomeFolder({ env, ssh }: CliIo, amendment: Amendment): Promise<Amendment> {
+  if (amendment.add?.[0]?.option !== '--home' || ssh !== null || !env.SUDO_USER) return amendment
+  const value = env.SUDO_HOME || (await outputOf('getent', 'passwd', '--', env.SUDO_USER)).split(':')[5]
+  return value ? { ...amendment, add: [{ option: '--home', value }] } : amendment
+}

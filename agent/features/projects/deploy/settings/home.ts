@@ -1,0 +1,29 @@
+import { ComposeError } from '../../../../../providers/compose/errors.ts'
+import { versionInForce } from '../../../../../providers/projects/domains/claims.ts'
+import { loadBundle } from '../../../../../providers/projects/spec/analyse.ts'
+import { Remarks } from '../../../../../providers/projects/spec/remark.ts'
+import { volumesOf } from '../../../../../providers/projects/spec/volumes.ts'
+import type { ProjectsContext } from '../../api/context.ts'
+import type { DeployRequest } from '../../api/deploy/answers.ts'
+
+/** Gives files that need a home folder, and come without one, that of the version in force. So `~` means the same for every user of sudo. */
+export async function withHomeInForce(
+  { store }: ProjectsContext,
+  name: string,
+  request: DeployRequest,
+): Promise<DeployRequest> {
+  const { bundle } = request
+  const version = versionInForce(store.projects.values.get(name))
+  const home = version && store.bundle(version.bundle)?.variables.HOME
+  if (home === undefined) return request
+  try {
+    const loaded = await loadBundle(bundle, name)
+    // Only reading the volumes looks up the variable for a `~`.
+    volumesOf(loaded, new Remarks())
+    if (!loaded.project.asked.has('HOME') || loaded.project.variables('HOME') !== undefined) return request
+  } catch (error) {
+    if (error instanceof ComposeError) return request
+    throw error
+  }
+  return { ...request, bundle: { ...bundle, variables: { ...bundle.variables, HOME: home } } }
+}

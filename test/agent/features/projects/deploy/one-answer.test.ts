@@ -1,0 +1,147 @@
+import t from 'tap'
+import { DeployCommandLine } from '../../../../../agent/features/projects/cli/deploy/command-line.ts'
+import { deployCommand } from '../../../../../agent/features/projects/cli/deploy/deploy-command.ts'
+import { adding } from '../../../../../providers/projects/model/amendment.ts'
+import { requestOf, withKey } from '../api/server.ts'
+import { appWith, refusedSite } from './refused-site.ts'
+
+const ASKED = '--dry-run --standby --domain a.example.com'
+const DATA = 'volumes: ["./data:/data"]'
+const TWO_PORTS = appWith(`ports: ["9090:9090", "3000:3000"], ${DATA}`)
+const UNSET = appWith(`expose: [80], environment: [A=$ONE, B=$TWO], ${DATA}`)
+
+t.test('each shape of a popular project is accepted by the printed command', async (t) => {
+  const { obey, context } = await refusedSite(t)
+  const shapes: readonly (readonly [compose: string, flags: string, said: RegExp])[] = [
+    [TWO_PORTS, `${ASKED}=app:3000`, /app:3000 is a guess.*app:9090/],
+    [appWith(`ports: ["25:25"], ${DATA}`), '--dry-run --standby', /leaves out "a.example.com"/],
+    [appWith(`network_mode: host, ${DATA}`), '--dry-run --standby', /a.example.com=app:PORT/],
+    [`services: { app: { build: ., expose: [80], ${DATA} } }`, `${ASKED} --build`, /not been built/],
+    [UNSET, `${ASKED} --allow-unset`, /ONE is not set\n.*TWO is not set\n[\s\S]*even in a password/],
+    [appWith('expose: [80]'), '--dry-run --domain a.example.com', /leaves out the standby/],
+  ]
+  for (const [compose, expected, said] of shapes) {
+    const { flags, err } = await obey(compose, ASKED)
+    t.equal(flags, expected)
+    t.match(err, said)
+  }
+  t.equal(context.store.projects.values.size, 0)
+})
+
+t.test('a second project on port 3000 gets --unpublish, but only if that frees the port', async (t) => {
+  const { obey, deploy, run } = await refusedSite(t)
+  const first = appWith(`ports: ["3000:3000", "2222:22"], ${DATA}`)
+  await run(requestOf(first, { standby: { on: 'n2' } }), {}, 'first')
+  for (const hosts of ['', '--on n1 ', '--standby-on n2 ']) {
+    const { flags, err } = await obey(TWO_PORTS, hosts + ASKED)
+    t.equal(flags, `${hosts}${ASKED}=app:3000 --unpublish`)
+    t.match(err, /"first" has port 3000\/tcp[\s\S]*answers only through the domain/)
+  }
+  const { err } = await deploy(first, ASKED)
+  t.match(err, /has port 2222\/tcp/)
+  t.notMatch(err, 'is accepted')
+})
+
+t.test('a cause that no option removes is listed with the others, and no command is promised', async (t) => {
+  const { deploy } = await refusedSite(t)
+  const compose = appWith(`ports: [3000, 9090], environment: ["A=\${ONE:?}", "B=\${TWO:?}"]`)
+  const { code, out, err } = await deploy(compose, '--domain a.example.com --json')
+  t.equal(code, 1)
+  t.match(
+    err,
+    /several ports.*\n\nThese remain.*\n.*\n.*ONE is required.*\n.*TWO is required.*\n.*refused.*\n$/,
+  )
+  t.equal(JSON.parse(out).command, null)
+  t.equal(JSON.parse(out).causes.length, 3)
+  const unbuildable = await deploy('services: { app: { build: ./missing } }', '--dry-run')
+  t.match(unbuildable.err, /not been built[\s\S]*These remain[\s\S]*missing[\s\S]*nothing has changed\n$/)
+})
+
+t.test('the command names the variables that it needs, and never their values', async (t) => {
+  const { deploy, env } = await refusedSite(t)
+  env.ONE = 'hunter2'
+  const { out, err } = await deploy(UNSET, '--json')
+  t.match(JSON.parse(out), {
+    causes: [{ message: /TWO/, amendment: adding('--allow-unset') }],
+    command: /^sudo --preserve-env=ONE constellation deploy .* --json --allow-unset$/,
+  })
+  t.notMatch(out + err, 'hunter2')
+})
+
+t.test('only a yes on a terminal runs the command', async (t) => {
+  const { deploy, record } = await refusedSite(t)
+  for (const [flags, typed] of [['--detach'], ['--detach', '\n'], ['--yes', 'y\n'], ['--json', 'y\n']]) {
+    t.equal((await deploy(UNSET, flags, typed)).code, 1)
+    t.notOk(record())
+  }
+  t.match(await deploy(UNSET, '--detach', 'y\n'), { code: 0, out: /^Run it now\?/ })
+  t.ok(record().versions[0]?.shape.allowsUnset)
+})
+
+t.test('--allow-unset stays in force, also in a split project, until it is taken back', async (t) => {
+  for (const split of ['', ' --copies web=2'])
+    await t.test(`--detach${split}`, async (t) => {
+      const { obey, deploy, settle, root } = await refusedSite(t)
+      const compose = `${UNSET}  web: { image: web }`
+      t.match(
+        (await obey(compose, `--detach${split}`)).out,
+        'ONE is not set, and counts as empty (likewise TWO)',
+      )
+      await settle()
+      t.match(await deploy(compose.replace('TWO', 'NEW'), '--dry-run'), { code: 0, out: /NEW is not set/ })
+      t.match((await root('GET /api/v1/projects/shop/export')).body, 'allow_unset: true')
+      const { flags, err } = await obey(compose, '--dry-run --no-allow-unset')
+      t.equal(flags, '--dry-run --allow-unset')
+      t.match(err, 'The command below has this plan')
+    })
+})
+
+t.test('~ gets the home of the user of sudo, and keeps it for other users', async (t) => {
+  const { obey, deploy, settle, record, env } = await refusedSite(t)
+  const compose = appWith('volumes: ["~/conf:/conf", "$HOME/data:/data"]')
+  t.equal((await obey(compose, '--detach --allow-unset')).flags, '--detach --allow-unset --home /home/alice')
+  t.match(record().versions[0]?.shape.data, [
+    { key: 'path:/home/alice/conf' },
+    { key: 'path:/home/alice/data' },
+  ])
+  await settle()
+  env.SUDO_HOME = '/home/bob'
+  t.match(JSON.parse((await deploy(compose, '--dry-run --json')).out), {
+    plan: { from: 1, version: 1, confirmation: Object },
+  })
+})
+
+t.test('a file with settings is told its lines, and gets only options that it cannot hold', async (t) => {
+  const { deploy, obey } = await refusedSite(t)
+  const { err } = await deploy(withKey(UNSET, ''), '--dry-run')
+  t.match(err, 'add `allow_unset: true`')
+  t.notMatch(err, /is accepted|contradicts/)
+  const built = withKey(UNSET.replace('image: app', 'build: .'), 'allow_unset: true')
+  t.equal((await obey(built, '--dry-run')).flags, '--dry-run --build')
+})
+
+t.test('a long plan has one note for each kind', async (t) => {
+  const { deploy } = await refusedSite(t)
+  const service = (_: unknown, n: number) =>
+    `  s${n}: { image: app, environment: [BARE, A=$V${n}], volumes: ["./Dockerfile:/f"], healthcheck: { test: "true", start_period: 10m } }\n`
+  const { out } = await deploy(
+    `services:\n${Array.from({ length: 38 }, service).join('')}`,
+    '--dry-run --allow-unset',
+  )
+  for (const kind of [/start_period/g, /shipped file/g, /gets no value/g, /counts as empty/g])
+    t.equal(out.match(kind)?.length, 1, String(kind))
+})
+
+t.test('an amendment leaves all other words as they were typed', async (t) => {
+  const lineOf = (text: string) => new DeployCommandLine(text.split(' '), () => deployCommand(null as never))
+  const line = lineOf(
+    '--ssh n1 deploy --from infra --domain=A.example.com --domain b.example.com --rebuild -- -x',
+  ).amended(adding('--domain', 'a.example.com=web:80'))
+  t.equal(
+    line.text({}, []),
+    'constellation --ssh n1 deploy --from infra --domain b.example.com --rebuild --domain a.example.com=web:80 -- -x',
+  )
+  t.match(line.options(), { from: 'infra', build: true, domain: ['b.example.com', 'a.example.com=web:80'] })
+  t.notOk(line.accepts(adding('--of-a-newer-agent')))
+  t.notMatch(lineOf('deploy --http-addr https://al:hunter2@n1').text({}, []), 'hunter2')
+})
