@@ -12,8 +12,7 @@ export function runTool(
   args: readonly string[],
   input = '',
 ): Promise<string> {
-  // On a kernel without socket diagnostics `ss` reads /proc/net, which the unit shows only below /proc/self.
-  const env = { ...ipEnvironment(), PROC_ROOT: '/proc/self' }
+  const env = ipEnvironment()
   return new Promise((resolve, reject) => {
     const child = execFile(program, args, { ...LIMITS, env }, (error, output, errors) => {
       if (error === null) return resolve(output)
