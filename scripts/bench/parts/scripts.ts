@@ -56,7 +56,7 @@ export const size: Part = {
   },
 }
 
-/** Tunnels and `any` addresses, beside `ssh -R` and HAProxy. */
+/** Tunnels, forwarded ports and `any` addresses, beside `ssh -R` and HAProxy. */
 export const tunnels: Part = {
   needs: ['ssh', 'haproxy'],
   uses: ['rounds'],

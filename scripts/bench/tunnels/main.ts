@@ -1,14 +1,16 @@
 // Prints the section on tunnels. Arguments: the executable and the number of rounds. `npm run bench -- tunnels` calls it.
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
+import { BUSYBOX } from '../../../test/real/docker/image.ts'
 import { enterOwnNamespace, isInOwnNamespace, unavailable } from '../../../test/real/docker/own-namespace.ts'
 import { leadFromFront, watchConsensus } from '../../../test/real/tunnels/consensus-watch.ts'
 import { Scene } from '../../../test/real/tunnels/scene.ts'
 import { cpuSeconds, rssBytes } from '../process-cost.ts'
 import { alternate, quantile } from '../report/figures.ts'
 import { connectionTimes, download, echoTimes, openEcho } from './load.ts'
+import { PUBLISHED, ServerProject } from './project.ts'
 import { type Beside, IDLE_CONNECTIONS, report, type Turn } from './report.ts'
-import { any, direct, haproxy, ssh, tunnel, type Way } from './ways.ts'
+import { any, direct, forwarded, haproxy, ssh, tunnel, type Way } from './ways.ts'
 
 const TURN_MS = 1200
 /** Longer than the session of a lease lasts without a renewal. */
@@ -66,6 +68,7 @@ async function beside(scene: Scene, way: Way, streams: number): Promise<Beside> 
 async function measure(program: string, rounds: number): Promise<readonly string[]> {
   const settings = { home: { node: { priority: 1 } } }
   await using scene = await Scene.create({ program, settings })
+  await using project = new ServerProject(scene)
   await scene.heal()
   await leadFromFront(scene)
   const ways = {
@@ -75,9 +78,12 @@ async function measure(program: string, rounds: number): Promise<readonly string
     any: await any(scene),
     haproxy: await haproxy(scene),
   }
-  const list = Object.values(ways)
-  const idle = await idleCosts(list)
-  for (const way of [ways.tunnel, ways.any]) await turn(way, 2 * TURN_MS)
+  const idle = await idleCosts(Object.values(ways))
+  await project.deploy(program)
+  const container = await tunnel(scene, 'tunnel to a container', PUBLISHED)
+  const port = await forwarded(scene)
+  const list = [...Object.values(ways), container, port]
+  for (const way of [ways.tunnel, ways.any, port]) await turn(way, 2 * TURN_MS)
   const turns = await alternate(list, rounds, (way) => turn(way, TURN_MS))
   const besides = []
   for (const streams of [0, 1, 200]) besides.push(await beside(scene, ways.tunnel, streams))
@@ -93,12 +99,14 @@ async function measure(program: string, rounds: number): Promise<readonly string
       ssh: of(ways.ssh),
       any: of(ways.any),
       haproxy: of(ways.haproxy),
+      container: of(container),
+      forwarded: of(port),
     },
     besides,
   )
 }
 
-const reason = unavailable(['nft', 'ss', 'nsenter', 'setpriv'])
+const reason = unavailable(['nft', 'ss', 'nsenter', 'setpriv', 'dockerd', 'iptables-nft-restore', BUSYBOX])
 if (reason !== null) throw new Error(`the benchmark of tunnels ${reason}`)
 if (isInOwnNamespace()) {
   const [program = '', rounds] = process.argv.slice(2)

@@ -22,12 +22,15 @@ export interface Beside extends Disturbance {
   readonly echoesMs: readonly number[]
 }
 
-type Ways = Readonly<Record<'direct' | 'tunnel' | 'ssh' | 'any' | 'haproxy', Measured>>
+type Ways = Readonly<
+  Record<'direct' | 'tunnel' | 'ssh' | 'any' | 'haproxy' | 'container' | 'forwarded', Measured>
+>
 
-const METHOD = `Three agents run in network namespaces on one bridge, which needs root. A client on the first host reaches a server on the second in five
+const METHOD = `Three agents run in network namespaces on one bridge, which needs root. A client on the first host reaches a server on the second in seven
 ways. The tunnel and \`ssh -R\` encrypt, and pass a process on each host. The \`any\` address and HAProxy (mode tcp, one thread) do not encrypt, and
 pass one process on the first host. An echo has 64 bytes. A new connection lasts from \`connect\` to its first echo. CPU is that of the processes
-in between, and so is the resident memory that ${figure(IDLE_CONNECTIONS)} idle connections add, measured once before any load.`
+in between, and so is the resident memory that ${figure(IDLE_CONNECTIONS)} idle connections add, measured once before any load.
+The last two ways lead to the same published port of a project, through a tunnel and from the floating address.`
 
 const BESIDE = `The first host leads Raft and the second is preferred for leases. The second writes a key every 20 ms while downloads fill the tunnel, and one
 more connection through the tunnel carries echoes. A pre-vote means that a node missed the leader.`
@@ -56,10 +59,18 @@ function besideTable(besides: readonly Beside[]): string {
   )
 }
 
-function targetsTable({ direct, tunnel, ssh }: Ways, besides: readonly Beside[]): string {
+function targetsTable(
+  { direct, tunnel, ssh, container, forwarded }: Ways,
+  besides: readonly Beside[],
+): string {
   const added = ({ turns }: Measured): number => medianOf(turns, 'p50Ms') - medianOf(direct.turns, 'p50Ms')
   const rate = ratio(medianOf(tunnel.turns, 'rate'), medianOf(ssh.turns, 'rate'))
   const latency = ratio(added(tunnel), added(ssh))
+  // Both ways run the same code for each byte, so the spread of the tunnel's rounds is the tolerance.
+  const forwardedRate = ratio(
+    medianOf(forwarded.turns, 'rate'),
+    Math.min(...container.turns.map((turn) => turn.rate)),
+  )
   const memory = Math.max(...tunnel.idleMb)
   const upsets = besides.reduce((sum, { terms, leasesLost }) => sum + terms + leasesLost, 0)
   const row = (what: string, value: number, target: string, isMet: boolean) => [
@@ -77,6 +88,12 @@ function targetsTable({ direct, tunnel, ssh }: Ways, besides: readonly Beside[])
         latency,
         'at most 2',
         latency > 0 && latency <= 2,
+      ),
+      row(
+        "a forwarded port's throughput, as a share of the slowest round to the same container",
+        forwardedRate,
+        'at least 1',
+        forwardedRate >= 1,
       ),
       row('MB that the idle connections add to an agent', memory, 'under 50', memory < 50),
       row('elections and lost leases beside downloads', upsets, '0', upsets === 0),

@@ -7,6 +7,7 @@ import type { Place } from '../../../test/real/tunnels/host.ts'
 import type { Scene } from '../../../test/real/tunnels/scene.ts'
 import { until } from '../../../test/until.ts'
 import { openEcho } from './load.ts'
+import { FLOATING, PUBLISHED } from './project.ts'
 
 const PORTS = { echo: 7001, download: 7002 }
 type Kind = keyof typeof PORTS
@@ -42,14 +43,21 @@ export async function direct({ home }: Scene): Promise<Way> {
 }
 
 /** Through the agents of `front` and `home`. */
-export async function tunnel(scene: Scene): Promise<Way> {
+export async function tunnel(scene: Scene, name = 'tunnel', ports = PORTS): Promise<Way> {
   const places = await each(async (kind) => {
-    await scene.register(scene.home, kind, { host: scene.home.site.host, port: PORTS[kind] }, [
+    const service = `${kind}-${ports[kind]}`
+    await scene.register(scene.home, service, { host: scene.home.site.host, port: ports[kind] }, [
       'constellation.tunnel=true',
     ])
-    return scene.tunnelOf(kind)
+    return scene.tunnelOf(service)
   })
-  return { name: 'tunnel', pids: [scene.front.agent.pid, scene.home.agent.pid], ...places }
+  return { name, pids: [scene.front.agent.pid, scene.home.agent.pid], ...places }
+}
+
+/** From the floating address through the agents of `front` and `home`, to the container of a project. */
+export async function forwarded({ front, home }: Scene): Promise<Way> {
+  const places = await each((kind) => ({ host: FLOATING, port: PUBLISHED[kind] }))
+  return { name: 'forwarded port', pids: [front.agent.pid, home.agent.pid], ...places }
 }
 
 /** Through the agent of `front` alone. `third` announces the server, because what `home` announces gets a tunnel. */

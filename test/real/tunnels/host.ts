@@ -22,6 +22,8 @@ export interface Place {
 export class Host {
   readonly site: Site
   readonly agent: AgentProcess
+  /** What `configure` has last written. */
+  settings: { readonly providers?: object } = {}
   readonly #configFile: string
   readonly #children: ChildProcess[] = []
   readonly #orders = new SerialQueue()
@@ -43,6 +45,7 @@ export class Host {
 
   /** Writes the file that the agent reads at its next start. */
   configure(settings: object): void {
+    this.settings = settings
     writeFileSync(this.#configFile, JSON.stringify(settings))
   }
 

@@ -47,10 +47,10 @@ export function portsOf(copy: CatalogInstance, reporter: ReportingNode): readonl
 function ofEndpoint(copy: CatalogInstance, endpoint: Endpoint, reporter: ReportingNode): PortReach {
   if (endpoint.protocol === 'tcp') return ofTcp(copy, endpoint.containerPort, reporter)
   const port: Port = { port: endpoint.containerPort, protocol: 'udp' }
-  if (endpoint.problem !== undefined) return none(port, `${endpoint.problem}; UDP has no tunnels`)
+  if (endpoint.problem !== undefined) return none(port, `${endpoint.problem}; UDP has no tunnel addresses`)
   const host = endpoint.address || copy.service.address || copy.node.record.address
   if (reporter.isBeyondNat(copy.node.record.id) && isHiddenByNat(copy, host))
-    return none(port, 'its host is behind NAT, and UDP has no tunnels')
+    return none(port, 'its host is behind NAT, and UDP has no tunnel addresses')
   return direct(copy, port, host, endpoint.port)
 }
 

@@ -42,7 +42,7 @@ export const TRAEFIK_CODES = {
     meaning:
       '`providers.reach.tunnels_only` is on, and a server or a middleware has neither a tunnel nor TLS. Traefik does not use it.',
     remedy:
-      'Remove `constellation.tunnel=false` and `constellation.address`, and upgrade the agent of that host. In a URL, use HTTPS or the `any` name of a service. UDP has no tunnels.',
+      'Remove `constellation.tunnel=false` and `constellation.address`, and upgrade the agent of that host. In a URL, use HTTPS or the `any` name of a service. UDP has no tunnel addresses.',
   },
   'ui-needs-access': {
     check: 'traefik',

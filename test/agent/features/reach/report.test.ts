@@ -43,7 +43,7 @@ t.test('each port has its way', async (t) => {
   t.match(ports({ endpoints: [CLOSED, published, udp], tunnels: [TUNNEL] }, { via: () => 'c' }), [
     { port: 80, way: 'tunnel', address: '127.64.0.9:8513', via: 'c', why: /not published/, problem: null },
     { port: 443, way: 'direct', address: '10.0.0.2:8443', via: null },
-    { port: 80, protocol: 'udp', way: 'none', address: null, why: /UDP has no tunnels/ },
+    { port: 80, protocol: 'udp', way: 'none', address: null, why: /UDP has no tunnel addresses/ },
   ])
   t.match(ports({ address: 'fd00::2' }, BEHIND_NAT), [{ way: 'direct', address: '[fd00::2]:80' }])
 })
