@@ -27,7 +27,9 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
     remarks.refusals.push({ where: null, message, remedy, ...(amendment && { amendment }) })
   const note = (message: string, kind: NoteKind = 'found-data') =>
     remarks.notes.push({ where: null, message, kind })
-  if (next.standby && !knownItems(inquiry, version).some(({ scope }) => scope === 'local')) {
+  // A volume that is refused is missing from the shape.
+  const isWhole = inquiry.analysis.refusals.length === 0
+  if (isWhole && next.standby && !knownItems(inquiry, version).some(({ scope }) => scope === 'local')) {
     if (version.shape.services.every((each) => declaredVolumes(inquiry, version, each.name)))
       refuse(
         `"${name}" has no local data, so a standby has nothing to copy`,

@@ -14,7 +14,7 @@ import { placed } from './note-lines.ts'
 import { refusalLines, refusedText } from './plan.ts'
 import { shortPlanLines } from './short-plan.ts'
 
-const PLANS_MAX = 8
+const PLANS_MAX = 12
 
 /** A deploy whose plan has refusals. */
 interface RefusedDeploy {
@@ -67,7 +67,9 @@ async function amendedDeploy(io: CliIo, { plan, line, planOf }: RefusedDeploy): 
   const tried = new Set([line.words.join('\0')])
   let remaining: readonly Refusal[] = plan.refusals
   while (remaining.length > 0 && tried.size <= PLANS_MAX) {
-    for (const refusal of remaining) {
+    for (const refusal of remaining.toSorted((a, b) => Number(onlyDrops(a)) - Number(onlyDrops(b)))) {
+      // A wish is given up only if nothing else helps: a project seems to have no data for a standby until `~` has a meaning.
+      if (onlyDrops(refusal) && !tried.has(line.words.join('\0'))) break
       const amendment = refusal.amendment && (await withHomeFolder(io, refusal.amendment))
       if (amendment && line.accepts(amendment)) line = line.amended(amendment)
       seen.set(placed(refusal), { ...refusal, ...(amendment && { amendment }) })
@@ -86,6 +88,10 @@ async function amendedDeploy(io: CliIo, { plan, line, planOf }: RefusedDeploy): 
   }
   for (const refusal of remaining) seen.delete(placed(refusal))
   return { removed: [...seen.values()], remaining, line, plan }
+}
+
+function onlyDrops({ amendment }: Refusal): boolean {
+  return amendment !== undefined && !amendment.add?.length
 }
 
 /** Gives `--home` the folder of the user who has called sudo, which the agent cannot know. That of a laptop is on no host. */

@@ -28,6 +28,13 @@ t.test('each shape of a popular project is accepted by the printed command', asy
   t.equal(context.store.projects.values.size, 0)
 })
 
+t.test('a domain is given up only after all other causes are gone', async (t) => {
+  const { obey } = await refusedSite(t)
+  const { err, flags } = await obey(appWith('environment: [A=$ONE]'), ASKED)
+  t.equal(flags, '--dry-run --allow-unset')
+  t.match(err, /ONE is not set[\s\S]*no web port[\s\S]*no local data/)
+})
+
 t.test('a second project on port 3000 gets --unpublish, but only if that frees the port', async (t) => {
   const { obey, deploy, run } = await refusedSite(t)
   const first = appWith(`ports: ["3000:3000", "2222:22"], ${DATA}`)
