@@ -15,6 +15,7 @@ import { roundOf } from './pair/rounds.ts'
 import { keyAfter } from './state/key-range.ts'
 import {
   ACCESS_PREFIX,
+  ADDRESS_PREFIX,
   AUTHORITY_KEY,
   AUTOPILOT_KEY,
   CATALOG_PREFIX,
@@ -63,6 +64,7 @@ export type {
 export type { EngineName, EtcdSettings, EtcdStatus }
 export {
   ACCESS_PREFIX,
+  ADDRESS_PREFIX,
   AUTHORITY_KEY,
   AUTOPILOT_KEY,
   CATALOG_PREFIX,

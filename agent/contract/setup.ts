@@ -59,8 +59,8 @@ export interface SetupOffer {
 export interface NeededPorts {
   readonly ports: readonly number[]
   readonly purpose: string
-  /** The same ports are needed for UDP. */
-  readonly hasUdp?: boolean
+  /** By default only TCP. */
+  readonly protocols?: readonly ('tcp' | 'udp')[]
 }
 
 /** The host that is being set up. */

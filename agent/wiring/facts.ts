@@ -10,9 +10,11 @@ import { Libp2pMesh } from '../../discovery/mesh/libp2p-mesh.ts'
 import { DEFAULT_LIMITS } from '../../discovery/mesh/limits.ts'
 import { NodeReports } from '../../discovery/mesh/reports.ts'
 import { mayResume, resultBeforeFirstLook } from '../../providers/docker/catalog/checks.ts'
+import { systemInterfaces } from '../../providers/node-facts/interfaces.ts'
 import { FactMonitor } from '../../providers/node-facts/monitor.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { OWN_LEVEL } from '../cluster/levels/table.ts'
+import { notedAddresses } from '../cluster/own-address/project-addresses.ts'
 import { readPeerNames } from '../cluster/peer-names/peer-names.ts'
 import { SelfDescription } from '../cluster/self-description.ts'
 import { ClusterBoundary } from '../security/access/cluster-boundary.ts'
@@ -134,7 +136,10 @@ function composeMonitor(
   local: GossipCatalog['local'],
 ): FactMonitor {
   const { needsPublic: hasZone, floating } = config.addresses
-  const sources = factSources({ ...config.facts, hasZone, floating })
+  const sources = factSources({ ...config.facts, hasZone, floating }, () => {
+    const ofProjects = notedAddresses(config.dataDir).map(({ address }) => address)
+    return systemInterfaces().filter(({ address }) => !ofProjects.includes(address))
+  })
   return new FactMonitor(
     { dataDir: config.dataDir },
     {

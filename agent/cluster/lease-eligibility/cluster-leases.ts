@@ -49,6 +49,7 @@ export class ClusterLeases extends LeaseKeeper {
   readonly #cluster: EligibilityCollaborators
   readonly #client: ConsensusClient
   readonly #policies = new Map<string, LeasePolicy>()
+  readonly #others: (() => readonly ShownLease[])[] = []
   readonly #annotators: ((lease: ShownLease) => ShownLease)[] = []
 
   constructor({ node }: { readonly node: string }, collaborators: LeaseCollaborators) {
@@ -78,10 +79,15 @@ export class ClusterLeases extends LeaseKeeper {
     this.#annotators.push(annotator)
   }
 
+  /** Lets a feature add locks of its own to `annotated`. */
+  alsoShow(list: () => readonly ShownLease[]): void {
+    this.#others.push(list)
+  }
+
   /** The leases as people see them. */
   annotated(): readonly ShownLease[] {
     const isLed = this.#client.status().leader !== null
-    return this.list()
+    return [...this.list(), ...this.#others.flatMap((list) => list())]
       .map((lease): ShownLease => (isLed || lease.heldBySelf ? lease : { ...lease, stale: true }))
       .map((lease) => this.#annotators.reduce((each, annotator) => annotator(each), lease))
   }

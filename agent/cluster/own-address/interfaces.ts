@@ -7,6 +7,7 @@ import { lastingAddresses } from '../../../providers/node-facts/interfaces.ts'
 /** Bridges that lead only to containers and virtual machines of this host. `br0` and `vmbr0` usually lead to the LAN. */
 export const INNER_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lxcbr|lxdbr|incusbr|veth[0-9a-f]{7})/
 
+const CAP_NET_ADMIN = 1n << 12n
 const NO_MAC = '00:00:00:00:00:00'
 
 /** An IP address of this host, and where it is. */
@@ -43,4 +44,9 @@ export async function isForeign(host: string): Promise<boolean> {
   } finally {
     socket.close()
   }
+}
+
+/** Tells whether a process has CAP_NET_ADMIN. @param status the text of its /proc/PID/status */
+export function mayChangeNetwork(status: string): boolean {
+  return (BigInt(`0x${/^CapEff:\s*(\w+)/m.exec(status)?.[1] ?? 0}`) & CAP_NET_ADMIN) !== 0n
 }

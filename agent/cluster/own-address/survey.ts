@@ -3,6 +3,7 @@ import type { Config } from '../../config/types.ts'
 import { effectiveConfig } from '../settings/effective.ts'
 import { readSeen } from '../settings/record.ts'
 import { type HostAddress, hostAddresses, isForeign } from './interfaces.ts'
+import { notedAddresses } from './project-addresses.ts'
 import { type AddressRecord, followed } from './record.ts'
 import { type AddressDecision, judge } from './successor.ts'
 
@@ -28,8 +29,13 @@ export interface AddressSurvey {
   readonly verdict: AddressDecision | null
 }
 
-/** The floating addresses, by the file and by what the node last knew of the cluster's settings. */
+/** The addresses that move between hosts: those of the load balancer, and those of projects. */
 export function floatingOf(own: Config): readonly string[] {
+  return [...balancerAddressesOf(own), ...notedAddresses(own.dataDir).map(({ address }) => address)]
+}
+
+/** The addresses of `lb.address`, by the file and by what the node last knew of the cluster's settings. */
+export function balancerAddressesOf(own: Config): readonly string[] {
   return effectiveConfig(own, readSeen(own.dataDir, () => {}).settings).config.addresses.floating
 }
 

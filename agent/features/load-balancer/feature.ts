@@ -16,6 +16,12 @@ export const LOAD_BALANCER: Feature<LbConfig> = {
         description: 'unused address of the local network that follows a living host',
         setting: 'lb.address',
       },
+      {
+        name: 'project-addresses',
+        title: 'the addresses of projects',
+        description:
+          'let this host take the addresses of "deploy --address"; a floating address includes that',
+      },
     ],
     load: () => import('./setup.ts'),
   },

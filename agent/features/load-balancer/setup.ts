@@ -6,13 +6,14 @@ import { replaceFile } from '../../../runtime/atomic-file.ts'
 import { refusal } from '../../cluster/joining/errors.ts'
 import { candidates, ownAddresses } from '../../cluster/joining/host/address.ts'
 import { requireUnit, type Unit } from '../../cluster/joining/host/unit.ts'
+import { mayChangeNetwork } from '../../cluster/own-address/interfaces.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Config } from '../../config/types.ts'
 import type { NeededPorts, SetupChoices, SetupHost, SetupPlan } from '../../contract/setup.ts'
 import { LB_SETTINGS, takesVisitors } from './settings.ts'
 
 const DROP_IN_FILE = '/etc/systemd/system/constellation.service.d/floating-address.conf'
-const CAP_NET_ADMIN = 1n << 12n
+const FOR_PROJECTS = 'project-addresses'
 
 /** The text of systemd/floating-address.conf, which an installed executable cannot count on finding. */
 export const DROP_IN = `# A drop-in for constellation.service that lets the agent add and remove the addresses of lb.address.
@@ -28,10 +29,17 @@ PrivateUsers=no
 export function ports(choices: SetupChoices, config: Config): readonly NeededPorts[] {
   const lb = optionsOf(config, LB_SETTINGS)
   const forwarded =
-    lb.addresses.length > 0 ? [{ ports: [lb.forwardPort], purpose: 'forwarded ports', hasUdp: true }] : []
+    lb.addresses.length > 0
+      ? [{ ports: [lb.forwardPort], purpose: 'forwarded ports', protocols: ['tcp', 'udp'] as const }]
+      : []
   return choices.traefik !== undefined || takesVisitors(config)
     ? [{ ports: lb.ports, purpose: 'visitors' }, ...forwarded]
     : []
+}
+
+/** Without `lb.address`, a host that joins gets the right to add addresses only by the flag. */
+export async function present(config: Config): Promise<SetupChoices> {
+  return config.addresses.floating.length === 0 && existsSync(DROP_IN_FILE) ? { [FOR_PROJECTS]: true } : {}
 }
 
 /** Checks a new address, and gives the unit the right to add those that the cluster has. @throws JoinError */
@@ -39,7 +47,9 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
   const lb = optionsOf(host.config, LB_SETTINGS)
   if (choices.address !== undefined)
     requireUnit(host.unit, '--address', 'set lb.address, and give the agent CAP_NET_ADMIN')
-  if (lb.addresses.length === 0) return null
+  if (choices[FOR_PROJECTS] !== undefined)
+    requireUnit(host.unit, `--${FOR_PROJECTS}`, 'give the agent CAP_NET_ADMIN')
+  else if (lb.addresses.length === 0) return null
   const { unit } = host
   if (unit === null)
     return {
@@ -52,9 +62,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
     await checkUnused(address, lb.interface)
   return {
     prepare: () => grant(unit, host),
-    needsRestart: ({ status, pending }) =>
-      pending.includes('lb.address') ||
-      (BigInt(`0x${/^CapEff:\s*(\w+)/m.exec(status)?.[1] ?? 0}`) & CAP_NET_ADMIN) === 0n,
+    needsRestart: ({ status, pending }) => pending.includes('lb.address') || !mayChangeNetwork(status),
   }
 }
 

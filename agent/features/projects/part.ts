@@ -2,6 +2,7 @@ import { sourcesOf } from '../../../providers/projects/model/record.ts'
 import { ProjectStore } from '../../../providers/projects/model/store.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
+import { setUpAddresses } from './addresses/part.ts'
 import type { ProjectsContext } from './api/context.ts'
 import { setUpApi } from './api/part.ts'
 import type { BackupsContext } from './backups/context.ts'
@@ -96,6 +97,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
     }
   }
   host.views.projectPorts = () => projectPortsModule().projectPorts(host, store)
+  setUpAddresses(host, store)
   setUpJobs(host, context, runner)
   setUpExec(host, context, runner, ownBackups && (() => ownBackups().host))
   setUpFigures(host, context, data.ownPools)

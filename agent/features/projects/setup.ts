@@ -1,9 +1,10 @@
 import { runProgram } from '../../cli/setup/program.ts'
 import { JoinError, refusal } from '../../cluster/joining/errors.ts'
 import { requireUnit, type Unit } from '../../cluster/joining/host/unit.ts'
+import { notedAddresses } from '../../cluster/own-address/project-addresses.ts'
 import { optionsOf } from '../../config/feature-settings.ts'
 import type { Config } from '../../config/types.ts'
-import type { SetupChoices, SetupHost, SetupOffer, SetupPlan } from '../../contract/setup.ts'
+import type { NeededPorts, SetupChoices, SetupHost, SetupOffer, SetupPlan } from '../../contract/setup.ts'
 import { DOCKER_SETTINGS } from '../docker/settings.ts'
 
 const SETTING = 'providers.docker.projects'
@@ -18,6 +19,17 @@ export async function offer({ unit }: SetupHost): Promise<SetupOffer> {
 
 export async function present(config: Config): Promise<SetupChoices> {
   return runsProjects(config) ? { projects: true } : {}
+}
+
+/** The ports of projects that have an address and `network_mode: host`. Docker opens published ports by itself. */
+export function ports(_choices: SetupChoices, { dataDir }: Config): readonly NeededPorts[] {
+  return notedAddresses(dataDir).flatMap(({ address, tcp, udp }) => {
+    const purpose = `the project at ${address}`
+    return [
+      { purpose, ports: tcp },
+      { purpose, ports: udp, protocols: ['udp'] as const },
+    ].filter((each) => each.ports.length > 0)
+  })
 }
 
 /** Lets this host run projects. The steps of Docker take the flag for `--docker` too, and check the engine. @throws JoinError */

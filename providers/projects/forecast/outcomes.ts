@@ -56,7 +56,13 @@ export function withDependencies(forecasts: ReadonlyMap<Project, GroupForecast>)
   const hasServers = (record: Project): boolean =>
     liveVersions(record).some(({ shape }) => shape.services.some(({ isJob }) => !isJob))
   const groups = [...forecasts.keys()]
-  const down = groups.filter((record) => forecasts.get(record)?.outcome === 'down' && hasServers(record))
+  // A group that only lacks its address still serves the other groups.
+  const down = groups.filter(
+    (record) =>
+      forecasts.get(record)?.outcome === 'down' &&
+      forecasts.get(record)?.after.length === 0 &&
+      hasServers(record),
+  )
   return [...forecasts].map(([record, forecast]) => {
     if (down.length === 0 || forecast.after.length === 0) return forecast
     const [needed] = neededBy(record, groups).intersection(new Set(down))
@@ -81,8 +87,18 @@ function verdictOn(
   if ((before.length === 0 && isBroken) || (expected === 0 && after.length === 0))
     return { outcome: 'already-down', text: `is down already: ${summaryOf(record, present.cluster).text}` }
   if (after.length === 0) return downFor(reasonFor(record, run, present))
+  const { address } = record.placement
+  if (address !== undefined && !run.outage.hasQuorum)
+    return downFor({
+      cause: 'no-quorum',
+      text: `its containers run on ${listed(after)}, but no host has its address ${address} without a quorum`,
+    })
+  const along = address === undefined ? '' : `, with the address ${address}`
   if (isTakenOver(record, run))
-    return { outcome: 'takeover', text: `its standby ${after[0]} takes over from ${dataHolderOf(record)}` }
+    return {
+      outcome: 'takeover',
+      text: `its standby ${after[0]} takes over from ${dataHolderOf(record)}${along}`,
+    }
   if (after.length < expected) {
     const { cause, text } = reasonFor(record, run, present)
     return {
@@ -97,7 +113,7 @@ function verdictOn(
     return { outcome: 'unaffected', text: `runs on ${listed(after)}${sideEffectOn(record, lost)}` }
   const meanwhile =
     from.length < before.length ? 'its other copies serve meanwhile' : 'it is down until it has started there'
-  return { outcome: 'moves', text: `moves from ${listed(from)} to ${listed(to)}; ${meanwhile}` }
+  return { outcome: 'moves', text: `moves from ${listed(from)} to ${listed(to)}${along}; ${meanwhile}` }
 }
 
 function downFor({ cause, text }: Reason): Verdict {

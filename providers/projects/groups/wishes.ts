@@ -7,6 +7,7 @@ import type { ProjectShape } from '../model/version.ts'
 import { DEFAULT_PLACEMENT, refused } from '../schedule/placement-change.ts'
 import type { StandbyWish } from '../schedule/standby/wish.ts'
 import type { ServiceWish, ServiceWishes } from '../spec/wishes.ts'
+import { addressesOfGroups } from './addresses.ts'
 import type { FormedGroup } from './forming.ts'
 
 /** The flags of a deploy that say where a project or one of its groups runs. */
@@ -56,7 +57,7 @@ export function newWishes(
 }
 
 /**
- * Returns the flags of each group by its name. Of the flags that name no service, `--on` and `--copies` apply to the group of the
+ * Returns the flags of each group by its name. Of the flags that name no service, `--on`, `--copies` and `--address` apply to the group of the
  * remaining services, and each other flag to the groups that it can apply to.
  * @throws ProjectError `PRJ_REFUSED`
  */
@@ -68,19 +69,36 @@ export function flagsOfGroups(
   // While no service is or was placed, there is nothing to distribute or to inherit.
   if (!groups.some(({ shape, old }) => shape.split || (old && isSplit(old))))
     return new Map(groups.map(({ name }) => [name, general]))
-  const { on, copies, ...shared } = general.placement
+  const { on, copies, address, ...shared } = general.placement
   const rest = groups.length === 1 ? groups[0] : groups.find(({ placed }) => placed.length === 0)
   if (rest === undefined && (on ?? copies) !== undefined)
     throw refused(
       `each service has its own hosts, so --on and --copies need its name, as in --on ${groups[0]?.services[0]}=HOST`,
     )
+  if (rest === undefined && address)
+    throw refused(
+      `each service has its own hosts, so --address needs its name, as in --address ${groups[0]?.services[0]}=${address}`,
+    )
+  const addresses = addressesOfGroups(
+    groups.map((group) => ({
+      ...group,
+      address: wishOf(group, wishes).address ?? (group === rest || address === '' ? address : undefined),
+    })),
+    groups.flatMap(({ old, origin }) => [old ?? [], origin ?? []].flat()),
+  )
   const ofRest = {
     ...(on && { on, ...(shared.isOnce && !copies && { isOnce: true }) }),
     ...(copies && { copies }),
   }
   const drafts = groups.map((group) => {
     const { standby, ...wish } = wishOf(group, wishes)
-    const own = { ...(group === rest && ofRest), ...wish }
+    const hasAddress =
+      addresses.get(group.name) || group.old?.placement.address || group.origin?.placement.address
+    const own = {
+      ...(group === rest && ofRest),
+      ...wish,
+      ...(hasAddress && { address: addresses.get(group.name) ?? '' }),
+    }
     return { group, standby, ...placementOf(group, own, shared) }
   })
   if (shared.cpu != null && drafts.every(({ placement }) => placement.cpu == null))

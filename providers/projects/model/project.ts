@@ -27,7 +27,7 @@ export interface Placement {
   readonly isOnce: boolean
   /** A copy goes back to a preferred host when that returns. */
   readonly failsBack: boolean
-  /** The project's own floating IPv4 address, which lives on the host of its only copy. */
+  /** The project's own floating IPv4 address, which lives on the host of its only copy. In a change, '' removes it. */
   readonly address?: string
 }
 
@@ -357,6 +357,9 @@ export const MOUNTS_SOURCES = 'mounts'
 
 /** The field of a node's meta that says that its engine has no addresses left for another network. */
 export const LACKS_ADDRESSES = 'pools-full'
+
+/** The field of a node's meta that lists the networks in which it can add addresses. It is absent without CAP_NET_ADMIN. */
+export const ADDRESS_NETWORKS = 'nets'
 
 /** The field of a node's meta that has the memory of its host, in MiB. */
 export const MEMORY_MIB = 'mem'

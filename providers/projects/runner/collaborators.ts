@@ -74,6 +74,14 @@ export interface LogKeeper {
   keep(project: string, container: Container): Promise<void>
 }
 
+/** The addresses of projects on this host. */
+export interface OwnAddresses {
+  /** Says why this host does not answer at an address now; null if it does. */
+  whyAbsent(address: string): string | null
+  /** Says what would keep this host from taking an address; null if nothing is known. */
+  obstacleTo(address: string): string | null
+}
+
 /** What all copies of a host work with. */
 export interface RunnerCollaborators {
   readonly engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>
@@ -92,6 +100,7 @@ export interface RunnerCollaborators {
   readonly mounts: Mounts
   readonly traffic: Traffic
   readonly fence: Fence
+  readonly addresses: OwnAddresses
   /** Whether this host has learned that its cluster was recovered or taken over without it, and has only its old records. */
   readonly isSuperseded: () => boolean
   readonly dependencyFacts: () => DependencyFacts

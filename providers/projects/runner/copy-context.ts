@@ -13,6 +13,7 @@ import type { CopyReport } from '../model/report.ts'
 import type { ServiceDependency } from '../model/split.ts'
 import type { Version } from '../model/version.ts'
 import { unmetDependencies } from '../schedule/dependencies.ts'
+import { awaitAddress, requireBoundAddress } from './address-wait.ts'
 import type { RunnerCollaborators, Share } from './collaborators.ts'
 import { Containers, type ProjectContainer } from './containers.ts'
 import { isTransient, NoData } from './errors.ts'
@@ -237,6 +238,7 @@ export class CopyContext {
     const networks = this.with.clusterNetworks.peek()
     // This wait is outside the queue of starts, because a stop waits for that queue.
     if (networks !== null) await networks.awaitReady(container, container.inputs !== null, signal)
+    await awaitAddress(this, container, signal)
     return this.#starts.run(async () => {
       const { fence } = this.with
       signal.throwIfAborted()
@@ -249,6 +251,8 @@ export class CopyContext {
         await this.containers.start(container, this.#lifetime)
       } catch (error) {
         if (isTimeout(error)) this.#startTimedOutAtMs = this.with.timers.now()
+        // An address that has lapsed during the start is no fault of the version.
+        requireBoundAddress(this, container)
         throw error
       } finally {
         this.#isStarting = false

@@ -22,6 +22,8 @@ export interface Node {
   readonly mountsSources?: boolean
   /** Its engine has no addresses left for another network. */
   readonly lacksAddresses?: boolean
+  /** The networks in which it can take the address of a project, such as `10.0.0.1/24`. Absent if it may not add addresses. */
+  readonly networks?: readonly string[]
   /** All memory of its host. Absent if it runs a release before 0.5.0, which does not tell. */
   readonly memoryBytes?: number
   /** The node's `node.priority`. Lower values are preferred. */

@@ -1,5 +1,6 @@
 import { compareText } from '../../../runtime/text.ts'
 import { spreadOverZones } from '../../../runtime/zones.ts'
+import { isHostOf } from '../../floating-address/subnet.ts'
 import { projectOf } from '../model/groups.ts'
 import type { Assignment, HostSelector, Project } from '../model/project.ts'
 import { copiesOf, liveVersions, mountedBy } from '../model/record.ts'
@@ -42,7 +43,29 @@ export function whyNot(project: Project, name: string, cluster: Cluster): string
   if (!isAmong(project.placement.on, node)) return `${name} is not among its hosts`
   if (node.isShuttingDown) return `${name} is shutting down`
   if (node.isCordoned) return `${name} is cordoned`
-  return whyUnfit(project.name, liveVersions(project), node, cluster) ?? whyNoMemory(project, name, cluster)
+  return (
+    whyUnfit(project.name, liveVersions(project), node, cluster) ??
+    whyNoAddress(project, name, cluster) ??
+    whyNoMemory(project, name, cluster)
+  )
+}
+
+/** Returns why a node cannot take the project's own address, as a sentence; null if it can, if it is not up, or if there is no address. */
+export function whyNoAddress(
+  { placement: { address } }: Pick<Project, 'placement'>,
+  name: string,
+  cluster: Cluster,
+): string | null {
+  if (address === undefined) return null
+  const { status, networks } = nodeOf(cluster, name) ?? {}
+  if (status !== 'up') return null
+  if (networks === undefined)
+    return `${name} may not add ${address} until you run \`sudo constellation setup --project-addresses\` there`
+  const isInside = networks.some((network) => {
+    const [local = '', prefix] = network.split('/')
+    return isHostOf({ local, prefixlen: Number(prefix) }, address)
+  })
+  return isInside ? null : `${address} is outside the networks of ${name} (${networks.join(', ') || 'none'})`
 }
 
 /** Tells whether a node is up and allowed by `--on`, but cordoned. */

@@ -3,6 +3,7 @@
 import { operationOf } from '../model/operation.ts'
 import type { Move, Project } from '../model/project.ts'
 import { type Cluster, sicknessOf } from './cluster.ts'
+import { whyNoAddress } from './eligibility.ts'
 
 /** Returns what a host has found in the way of the current version; null if it has found nothing, or does not check. */
 export function reportedObstacleOn(project: Project, node: string | null, cluster: Cluster): string | null {
@@ -13,7 +14,10 @@ export function reportedObstacleOn(project: Project, node: string | null, cluste
 /** Returns why a standby could not start the project, in a sentence that names the host; null if nothing is known against it. */
 export function whyUnfitStandby(project: Project, node: string | null, cluster: Cluster): string | null {
   const obstacle =
-    reportedObstacleOn(project, node, cluster) ?? sicknessOf(project, node, cluster)?.text ?? null
+    whyNoAddress(project, node ?? '', cluster) ??
+    reportedObstacleOn(project, node, cluster) ??
+    sicknessOf(project, node, cluster)?.text ??
+    null
   if (obstacle !== null) return `${node} could not start it: ${obstacle}`
   const failed = project.standby?.failedStart
   return project.wanted === 'running' &&

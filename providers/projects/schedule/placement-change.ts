@@ -26,7 +26,7 @@ export function refused(message: string, remedy?: string): ProjectError {
 
 /** Applies the flags of a command to a placement. @throws ProjectError `PRJ_REFUSED` if the resulting fields contradict each other */
 export function changedPlacement(old: Placement, change: Partial<Placement>): Placement {
-  const { on = old.on, isOnce = old.isOnce, failsBack = old.failsBack } = change
+  const { on = old.on, isOnce = old.isOnce, failsBack = old.failsBack, address = old.address } = change
   const isNewList = on.kind === 'nodes' && !isDeepStrictEqual(on, old.on)
   // If the user chose fewer copies than named hosts with --copies, that number also applies to a new list of hosts.
   const isChosen = old.on.kind === 'nodes' && namedHosts(old) === null
@@ -39,6 +39,11 @@ export function changedPlacement(old: Placement, change: Partial<Placement>): Pl
     throw refused('--copies takes a number from 1 on, or a range with the smaller number first, such as 2..5')
   if (isOnce && copies.max > 1)
     throw refused('a project with --once has one copy; deploy it with --no-once to have more')
+  if (address && copies.max > 1)
+    throw refused(
+      `only one host can have ${address}, so the project can have only one copy`,
+      'deploy with --copies 1, or with --no-address',
+    )
   if (isRange && cpu === null)
     throw refused('a range of copies needs a load to scale towards, such as --cpu 70')
   if (!isRange && cpu !== null) throw refused('--cpu needs a range of copies, such as --copies 2..5')
@@ -46,7 +51,7 @@ export function changedPlacement(old: Placement, change: Partial<Placement>): Pl
     throw refused(
       `each copy needs a host of its own, and --on names ${on.nodes.length}; name more, or deploy with --on any`,
     )
-  return { on, copies, cpu, isOnce, failsBack }
+  return { on, copies, cpu, isOnce, failsBack, ...(address && { address }) }
 }
 
 /**

@@ -1,6 +1,12 @@
 import { SHUTDOWN_META } from '../../../discovery/membership/shutdown.ts'
 import type { Member } from '../../../discovery/membership/types.ts'
-import { LACKS_ADDRESSES, MEMORY_MIB, MOUNTS_SOURCES, RUNS_PROJECTS } from '../model/project.ts'
+import {
+  ADDRESS_NETWORKS,
+  LACKS_ADDRESSES,
+  MEMORY_MIB,
+  MOUNTS_SOURCES,
+  RUNS_PROJECTS,
+} from '../model/project.ts'
 import type { Node } from './cluster.ts'
 
 /** How long after the first suspicion a silent host counts as lost. */
@@ -61,6 +67,7 @@ export class Presence {
     this.#down = new Map(this.#down.entries().filter(([name]) => byName.has(name)))
     return [...byName.values()].map((member) => {
       this.see(member, now)
+      const networks = member.meta[ADDRESS_NETWORKS]?.split(',').filter(Boolean)
       const memoryBytes = Number(member.meta[MEMORY_MIB]) * 2 ** 20
       return {
         name: member.name,
@@ -69,6 +76,7 @@ export class Presence {
         platform: member.meta[RUNS_PROJECTS] ?? null,
         mountsSources: member.meta[MOUNTS_SOURCES] !== undefined,
         lacksAddresses: member.meta[LACKS_ADDRESSES] !== undefined,
+        ...(networks && { networks }),
         ...(memoryBytes > 0 && { memoryBytes }),
         ...(SHUTDOWN_META in member.meta && { isShuttingDown: true }),
         ...(member.status === 'left' && { hasLeft: true }),

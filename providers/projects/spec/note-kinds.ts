@@ -6,6 +6,8 @@
  * - `data`: as `always`, and the note is shown among the risks to data.
  */
 export const NOTE_KINDS = {
+  'address-firewall': 'once',
+  'address-hosts': 'once',
   'address-pools': 'always',
   'auto-update-ends': 'always',
   'auto-update-exempt': 'once',
@@ -42,6 +44,7 @@ export const NOTE_KINDS = {
   'no-traefik': 'once',
   'older-member': 'once',
   'once-restarts': 'once',
+  'own-address': 'once',
   'plain-compose': 'always',
   'plain-http': 'once',
   'pool-risk': 'data',

@@ -34,6 +34,7 @@ export function placementIn({
   cpu,
   once,
   failback,
+  address,
 }: DeclaredDeploy['services'][string]): Partial<Placement> {
   return {
     ...(on && { on: on.value }),
@@ -41,5 +42,6 @@ export function placementIn({
     ...(cpu && { cpu: cpu.value }),
     ...(once && { isOnce: once.value }),
     ...(failback && { failsBack: failback.value }),
+    ...(address && { address: address.value }),
   }
 }

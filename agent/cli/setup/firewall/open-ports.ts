@@ -90,11 +90,11 @@ export function listenersWarning(firewall: Firewall, { http, tls, dns }: Config)
   ]
 }
 
-function commandsFor(firewall: Firewall, { ports, hasUdp }: NeededPorts): readonly FirewallCommand[] {
-  return ports.flatMap((port) => [
-    ...firewall.toOpen(port, 'tcp'),
-    ...(hasUdp ? firewall.toOpen(port, 'udp') : []),
-  ])
+function commandsFor(
+  firewall: Firewall,
+  { ports, protocols = ['tcp'] }: NeededPorts,
+): readonly FirewallCommand[] {
+  return ports.flatMap((port) => protocols.flatMap((protocol) => firewall.toOpen(port, protocol)))
 }
 
 function closedIn(firewall: Firewall, needed: readonly NeededPorts[]): readonly NeededPorts[] {
@@ -110,8 +110,8 @@ function closedIn(firewall: Firewall, needed: readonly NeededPorts[]): readonly 
 export function portsText(needed: readonly NeededPorts[]): string {
   return needed
     .map(
-      ({ ports, purpose, hasUdp }) =>
-        `${hasUdp ? 'TCP and UDP' : 'TCP'} ${listed(ports.map(String))} (${purpose})`,
+      ({ ports, purpose, protocols = ['tcp'] }) =>
+        `${listed(protocols.map((each) => each.toUpperCase()))} ${listed(ports.map(String))} (${purpose})`,
     )
     .join(', and ')
 }

@@ -33,6 +33,8 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
     shape: ProjectShape,
     options: { readonly signal: AbortSignal; readonly folder?: string },
   ): Promise<DataSurvey>
+  /** Asks all hosts who uses an address. The answer completes a sentence that begins with the address; null if it seems unused. */
+  surveyAddress(address: string, signal: AbortSignal): Promise<string | null>
   /** Asks all hosts for their networks. */
   surveyNetworks(signal: AbortSignal): Promise<NetworkSurvey>
   /** Looks at the routes, certificates and Traefiks that the domains of a project depend on. */

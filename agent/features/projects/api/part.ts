@@ -44,6 +44,7 @@ export function setUpApi(
     ...parts,
     accounts: new AccountHosts(host),
     sources: sourcesOver(host.views),
+    surveyAddress: async (...args) => (await import('../addresses/survey.ts')).surveyAddress(host, ...args),
     surveyNetworks: async (signal) => (await import('../networks/survey.ts')).surveyNetworks(host, signal),
     surveyDomains: async (...args) => (await import('../domains/survey.ts')).surveyDomains(host, ...args),
     whyOtherHostIsOn: async () => (await import('../../../cluster/recovery/knock.ts')).whyOtherHostIsOn(host),

@@ -33,6 +33,12 @@ export const PLACEMENT = {
   cpu: nullable(Type.Number({ exclusiveMinimum: 0, description: 'Percent of one core to scale towards' })),
   isOnce: flag('Two copies must never run at the same time'),
   failsBack: flag('A copy goes back to a preferred host when that returns'),
+  address: Type.Optional(
+    Type.String({
+      pattern: '^$|^((25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)\\.){3}(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)$',
+      description: 'The IPv4 address that lives on the host of the copy. In a request, "" removes it',
+    }),
+  ),
 }
 export const PlacementSchema = typed<Placement>(Type.Object(PLACEMENT))
 const Percent = Type.Integer({ minimum: 1, maximum: 99 })

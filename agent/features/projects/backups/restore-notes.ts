@@ -10,7 +10,7 @@ import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Move, Project } from '../../../../providers/projects/model/project.ts'
-import { versionOf } from '../../../../providers/projects/model/record.ts'
+import { versionOf, without } from '../../../../providers/projects/model/record.ts'
 import type { Version } from '../../../../providers/projects/model/version.ts'
 import { withAddress } from '../../../../providers/projects/model/wording.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
@@ -128,8 +128,11 @@ function notesOfRecord(
       'It gets no standby, for lack of two hosts with btrfs and room; `deploy --standby` adds one later.',
     old === null &&
       shape.isolation === undefined &&
-      !isDeepStrictEqual(project.placement, manifest.placement) &&
+      !isDeepStrictEqual(without(project.placement, 'address'), without(manifest.placement, 'address')) &&
       'Its former --on does not fit, and is dropped.',
+    old === null &&
+      project.placement.address !== manifest.placement.address &&
+      `It does not get the address ${manifest.placement.address}; \`deploy --address\` gives it one.`,
     policy !== null &&
       `The restore schedules no backups. A deploy of a file with "backup" does, and so does \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]

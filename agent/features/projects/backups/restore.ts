@@ -101,6 +101,8 @@ export async function restoreBackup(
     await context.levels.require(LEVEL.schedules, call)
   if (services.some(({ jobRule }) => jobRule) && !order.dryRun)
     await context.levels.require(LEVEL.jobRules, call)
+  if (chosen.manifest.placement.address && !order.dryRun)
+    await context.levels.require(LEVEL.projectAddresses, call)
   if (saved.names && !order.dryRun) await context.levels.require(LEVEL.distinctNames, call)
   const images = sources.flatMap(({ manifest }) => Object.values(withAllImages(manifest).images))
   if (images.some(({ build }) => build) && !order.dryRun) await context.levels.require(LEVEL.builds, call)

@@ -6,8 +6,10 @@ export type ByService<Value> = ReadonlyMap<string, Value>
 /** Reads `VALUE` and `SERVICE=VALUE`. `meta.zone=attic` names no service. @throws InvalidArgumentError, like all functions here */
 export function byService<Value>(
   parse: (value: string) => Value,
-): (text: string, earlier?: ByService<Value>) => ByService<Value> {
-  return (text, earlier) => {
+): (text: string, earlier?: ByService<Value> | false) => ByService<Value> {
+  return (text, given) => {
+    // The flag with `--no-` leaves false in place of the earlier values.
+    const earlier = given || undefined
     const [, service = '', value = text] = /^(?!meta\.)([\w.-]+)=(.*)$/.exec(text) ?? []
     if (service !== '' && earlier?.has(service))
       throw new InvalidArgumentError(

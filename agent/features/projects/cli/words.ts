@@ -13,10 +13,17 @@ export const SNAPSHOT_KINDS: Readonly<Record<PoolSnapshot['kind'], string>> = {
 }
 
 /** "2 copies on any host", "2 to 5 copies at 70% CPU on hosts with zone=attic, with failback". */
-export function placementText({ on, copies: { min, max }, cpu, isOnce, failsBack }: Placement): string {
+export function placementText({
+  on,
+  copies: { min, max },
+  cpu,
+  isOnce,
+  failsBack,
+  address,
+}: Placement): string {
   const count = min === max ? counted(min, 'copy', 'copies') : `${min} to ${max} copies`
   const load = cpu === null || min === max ? '' : ` at ${cpu}% CPU`
-  return `${count}${load} on ${hostsText(on, min)}${isOnce ? ', never two at once' : ''}${failsBack ? ', with failback' : ''}`
+  return `${count}${load} on ${hostsText(on, min)}${isOnce ? ', never two at once' : ''}${failsBack ? ', with failback' : ''}${address ? `, at the address ${address}` : ''}`
 }
 
 function hostsText(on: HostSelector, copies: number): string {

@@ -33,6 +33,7 @@ export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): re
 /** The level that the version of a deploy needs. A host of 0.2.0 would write a secret without its owner, and under another path. */
 function levelFor({ analysis, standby, request, pinned, from }: DeployInquiry): Level {
   if (analysis.declared) return LEVEL.declaredSettings
+  if (request.placement?.address) return LEVEL.projectAddresses
   if (analysis.shape.names) return LEVEL.distinctNames
   if (from?.build) return LEVEL.followedBuilds
   if (analysis.shape.services.some(({ jobRule }) => jobRule)) return LEVEL.jobRules

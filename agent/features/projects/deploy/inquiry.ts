@@ -37,6 +37,8 @@ export interface DeployInquiry {
   /** Null if the record says where the data are, or nothing is to be found. */
   readonly survey: DataSurvey | null
   readonly standby: StandbyInquiry
+  /** Who uses the address that it asks for, as `surveyAddress` says it. */
+  readonly addressUse?: string | null
   /** What hosts have against its mounts, or against the conversion of its data. */
   readonly hostRefusals?: readonly HostRefusal[]
   /** Its services and why they stay together, if the new version is split and has this group. */

@@ -13,6 +13,7 @@ import { previewOf } from '../../../../providers/projects/schedule/summary.ts'
 import { notesOnChecks } from '../../../../providers/projects/spec/checks/health.ts'
 import { planNoteOf } from '../../../../providers/projects/spec/remark.ts'
 import { adviceOf } from '../../../../runtime/errors.ts'
+import { addressRemarks } from '../addresses/plan.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, PlanNote, Refusal } from '../api/deploy/answers.ts'
 import { updateRemarks, withAutoUpdate } from '../updates/deploying.ts'
@@ -186,6 +187,7 @@ function remarksOf(
   const data = dataRemarks(inquiry, change)
   const standby = standbyRemarks(inquiry, change)
   const updates = updateRemarks(context, inquiry, change)
+  const address = addressRemarks(inquiry, change, cluster)
   const zones = zoneRemarks(change, cluster.projects)
   const { missing, wanted } = previewOf(next, cluster)
   const asked = inquiry.request.strategy?.kind ?? 'rolling'
@@ -228,6 +230,7 @@ function remarksOf(
       ...data.refusals,
       ...standby.refusals,
       ...updates.refusals,
+      ...address.refusals,
       ...zones.refusals,
     ],
     notes: [
@@ -237,6 +240,7 @@ function remarksOf(
       ...data.notes,
       ...standby.notes,
       ...updates.notes,
+      ...address.notes,
       ...zones.notes,
       ...others,
     ],

@@ -23,6 +23,24 @@ export const PROJECT_CODES = {
     remedy:
       'Remove unused networks on that host, which `docker network ls --filter dangling=true` lists: one is enough for 16 to 256 networks of projects. Or add a range to "default-address-pools" in its /etc/docker/daemon.json, and restart Docker.',
   },
+  'project-address-missing': {
+    check: 'projects',
+    severity: 'fail',
+    afterMs: 8000,
+    dependsOn: STALE,
+    meaning:
+      'The host that runs a project does not have the address of `deploy --address`, so nothing of the project answers there.',
+    remedy:
+      'If another device answers for the address, take it from that device and out of the DHCP range, or give the project another address. If the agent lacks CAP_NET_ADMIN, run `sudo constellation setup --project-addresses` on that host.',
+  },
+  'project-address-udp': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A host cannot write the iptables rules for UDP at the address of a project. Answers may leave from another address, and a client that asks during a start may get no answers afterwards.',
+    remedy:
+      'Install the package `iptables` on that host, and check that its kernel has the module `xt_socket`.',
+  },
   'network-subnet-clash': {
     check: 'projects',
     severity: 'warn',

@@ -31,6 +31,7 @@ import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
 import { FILES_SETTINGS } from '../../sources/settings.ts'
+import { setUpOwnAddresses } from '../addresses/own-part.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { watchAddressRoom } from '../findings/address-room.ts'
 import { PlainCompose } from '../findings/plain-compose.ts'
@@ -65,6 +66,7 @@ export function setUpRunning(
   const mounts = createMounts(host, engine, () => runner.sources)
   let confirmed: ReadonlyMap<string, Project> | null = null
   const clusterNetworks = setUpNetworks(host, store, () => confirmed)
+  const addresses = setUpOwnAddresses(host, store, () => confirmed)
   const subnets = new Subnets(engine)
   watchAddressRoom(host, source, subnets)
   watchPlainCompose(host, store, source)
@@ -77,6 +79,7 @@ export function setUpRunning(
     {
       ...{ engine, store, subnets, clusterNetworks, images, data, logs, mounts, fence, timers, log },
       admission,
+      addresses,
       compose: () => compose,
       hasStartInterval: () => hasStartInterval,
       isSuperseded,
@@ -148,6 +151,7 @@ export function setUpRunning(
         await store.projects.refresh('stale', call)
         confirmed = new Map(store.projects.values)
         clusterNetworks.peek()?.exchange.wake()
+        addresses.wake()
         await runner.take(confirmed)
         await gate.confirmed([...confirmed.values()])
       },

@@ -36,12 +36,20 @@ export function standbyStandingOf(state: string): StatusLabel {
 }
 
 /** Such as "2 to 5 copies on any host · scales at 70 % CPU". */
-export function placementText({ on, copies: { min, max }, cpu, isOnce, failsBack }: Placement): string {
+export function placementText({
+  on,
+  copies: { min, max },
+  cpu,
+  isOnce,
+  failsBack,
+  address,
+}: Placement): string {
   return joined([
     `${min === max ? '' : `${min} to `}${counted(max, 'copy', 'copies')} on ${hostsText(on)}`,
     cpu !== null && `scales at ${cpu} % CPU`,
     isOnce && 'never two at a time',
     failsBack && 'returns to a preferred host',
+    address !== undefined && `at the address ${address}`,
   ])
 }
 

@@ -4,6 +4,7 @@ import type { StoredBackup } from '../../model/backups/tags.ts'
 import { itemText } from '../../model/data-keys.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { modeOf } from '../../model/mode.ts'
+import { recordWithAddress } from '../../model/own-address.ts'
 import { isPooled, poolName } from '../../model/pooled.ts'
 import type { Move, Project, RestoredBackup } from '../../model/project.ts'
 import { copiesOf, isRemoved, versionOf, withHostReplaced, without, withVersion } from '../../model/record.ts'
@@ -12,7 +13,7 @@ import { assign } from '../../schedule/assigning.ts'
 import { requireAllowed } from '../../schedule/checks.ts'
 import { type Cluster, isLost, nodeOf, statusOf } from '../../schedule/cluster.ts'
 import { begun } from '../../schedule/deploy.ts'
-import { isAmong, ranked, whyDown, whyNot, whyUnfit } from '../../schedule/eligibility.ts'
+import { isAmong, ranked, whyDown, whyNoAddress, whyNot, whyUnfit } from '../../schedule/eligibility.ts'
 import { DEFAULT_PLACEMENT, refused, whyNoHost } from '../../schedule/placement-change.ts'
 import { endAbortedRollout, INTERRUPTED } from '../../schedule/rollout.ts'
 import { NEW_STANDBY } from '../../schedule/standby/wish.ts'
@@ -122,7 +123,8 @@ function requireNothingLeft(
 }
 
 function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cluster): Project {
-  const { placement, healthyWithinMs, items, folders } = saved
+  const placement = withUsableAddress(saved.placement, host, cluster)
+  const { healthyWithinMs, items, folders } = saved
   const { on } = placement
   const allowed = cluster.nodes
     .filter((node) => node.status === 'up' && isAmong(on, node))
@@ -144,6 +146,22 @@ function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cl
     healthyWithinMs,
     placement: content.shape.isolation ? DEFAULT_PLACEMENT : fits ? placement : loose,
   }
+}
+
+/** The data matter more than an address that another project has by now, or that the hosts of a new cluster cannot take. */
+function withUsableAddress(
+  placement: Project['placement'],
+  host: string | undefined,
+  cluster: Cluster,
+): Project['placement'] {
+  if (placement.address === undefined) return placement
+  const hasHost = cluster.nodes.some(
+    ({ name, status }) =>
+      status === 'up' && name === (host ?? name) && whyNoAddress({ placement }, name, cluster) === null,
+  )
+  return hasHost && !recordWithAddress(placement.address, cluster.projects)
+    ? placement
+    : without(placement, 'address')
 }
 
 /** Returns the record without a rollout. A rollout whose hosts are all lost would never end, so the restore gives it up. */

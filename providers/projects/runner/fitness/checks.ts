@@ -1,5 +1,6 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
+import { addressInForce } from '../../model/own-address.ts'
 import type { CopyContext } from '../copy-context.ts'
 import type { VersionPlan } from '../plan/plan.ts'
 import { createNetworksAhead } from '../update/ahead.ts'
@@ -38,6 +39,7 @@ export const CHECKS: readonly Check[] = [
   { pace: 'regularly', on: 'image', run: images },
   { pace: 'regularly', on: 'network', run: networks },
   { pace: 'often', on: 'container', run: ports },
+  { pace: 'often', run: ownAddress },
   { pace: 'regularly', run: storage },
   { pace: 'seldom', run: trials },
 ]
@@ -79,7 +81,15 @@ async function networks({ context, plan, signal }: CheckSubject): Promise<string
 
 async function ports({ context, plan: { services }, host, isFirst }: CheckSubject): Promise<string | null> {
   if (!needsOccupants(services)) return null
-  return whatIsTaken(context.name, services, await host.occupants(isFirst)) ?? whichAddressLacks(services)
+  return (
+    whatIsTaken(context.name, services, await host.occupants(isFirst)) ??
+    whichAddressLacks(services, addressInForce(context.project))
+  )
+}
+
+async function ownAddress({ context }: CheckSubject): Promise<string | null> {
+  const address = addressInForce(context.project)
+  return address === undefined ? null : context.with.addresses.obstacleTo(address)
 }
 
 function storage({ context, plan, signal }: CheckSubject): Promise<string | null> {

@@ -50,9 +50,13 @@ export function whatIsTaken(
   return named ? `another container has the name "${named.containerName}"` : null
 }
 
-/** Names an address on which the services publish a port, and which this host lacks; null if it has all. */
-export async function whichAddressLacks(services: readonly ServicePlan[]): Promise<string | null> {
+/** Names an address on which the services publish a port, and which this host lacks; null if it has all. @param own comes with the project */
+export async function whichAddressLacks(
+  services: readonly ServicePlan[],
+  own?: string,
+): Promise<string | null> {
   for (const host of new Set(fixedPortsOf(services).map(({ host }) => host)).difference(ALL_ADDRESSES)) {
+    if (host === own) continue
     const lacks = await new Promise<boolean>((resolve) => {
       const server = createServer()
       server.on('error', (error: NodeJS.ErrnoException) => resolve(error.code === 'EADDRNOTAVAIL'))

@@ -55,6 +55,12 @@ export const SECRET_NAME = textLike(
   'It must be the name of a secret, not its value; store that with `constellation secrets set NAME`.',
 )
 
+/** An IPv4 address that is neither loopback nor multicast. */
+export const HOST_ADDRESS = textLike(
+  /^(?!127\.)(22[0-3]|2[01]\d|1\d\d|[1-9]\d?)(\.(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)){3}$/,
+  'It must be an unused IPv4 address of the local network without a prefix length, such as 192.168.1.53.',
+)
+
 export const SWITCH: Kind<boolean> = {
   parse: (text) => (YES_OR_NO.exec(text.toLowerCase()) ?? bad('It must be true or false.'))[1] !== undefined,
   print: (value) => value,

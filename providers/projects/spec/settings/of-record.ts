@@ -11,7 +11,7 @@ export type GroupSettings = Pick<
 
 /** Returns the settings of one record as they are when its rollout has ended. */
 export function settingsOfGroup(record: Project): GroupSettings {
-  const { on, copies, cpu, isOnce, failsBack } = record.rollout?.placementAfter ?? record.placement
+  const { on, copies, cpu, isOnce, failsBack, address } = record.rollout?.placementAfter ?? record.placement
   const standby = record.standby?.isWanted ? record.standby : undefined
   const data = liveVersions(record).at(-1)?.shape.data ?? []
   return {
@@ -20,6 +20,7 @@ export function settingsOfGroup(record: Project): GroupSettings {
     cpu: cpu ?? undefined,
     once: isOnce,
     failback: failsBack,
+    address,
     standby: standby !== undefined && ((standby.isChosen && standby.node) || true),
     // The record also keeps the paths that only earlier versions have mounted.
     standbyInclude: standby?.includes.filter((path) => data.some(({ key }) => key === `path:${path}`)),

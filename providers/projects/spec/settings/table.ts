@@ -69,6 +69,14 @@ export const SERVICE_SETTINGS = {
     byDefault: 'false',
     kind: kinds.SWITCH,
   },
+  address: {
+    key: 'address',
+    flag: '--address <ip>',
+    description: 'an unused address of the local network, which lives on the host that runs the project',
+    ofFlag: 'mail=IP for one service; repeatable',
+    negation: 'give the address up',
+    kind: kinds.HOST_ADDRESS,
+  },
   standby: {
     key: 'standby',
     flag: '--standby',

@@ -73,12 +73,12 @@ t.test('the warnings name only what is closed, and offer to open no API', async 
     1: 'ufw allow 80/tcp',
   })
   t.same(closedPortsWarning(firewall, needed.slice(0, 1)), [])
-  t.match(closedPortsWarning(firewall, [{ ports: [81, 8515], purpose: 'forwarded ports', hasUdp: true }]), [
-    /no rule for TCP and UDP 81 and 8515/,
-    'ufw allow 81/udp',
-    'ufw allow 8515/tcp',
-    'ufw allow 8515/udp',
-  ])
+  t.match(
+    closedPortsWarning(firewall, [
+      { ports: [81, 8515], purpose: 'forwarded ports', protocols: ['tcp', 'udp'] as const },
+    ]),
+    [/no rule for TCP and UDP 81 and 8515/, 'ufw allow 81/udp', 'ufw allow 8515/tcp', 'ufw allow 8515/udp'],
+  )
   const config = {
     http: { listen: { host: '127.0.0.1', port: 1 } },
     tls: null,

@@ -64,6 +64,8 @@ export function deployCommand(io: CliIo): Command {
     .option('--remove-domain <domain>', 'stop routing this host name, or all; repeatable', repeated)
     .addOption(optionOf(SETTINGS.unpublish))
     .addOption(onlyInFullHelp(negationOf(SETTINGS.unpublish)))
+    .addOption(optionOf(SETTINGS.address, byService(parserOf(SETTINGS.address))))
+    .addOption(onlyInFullHelp(negationOf(SETTINGS.address)))
     .addOption(optionOf(SETTINGS.on, byService(parserOf(SETTINGS.on))))
     .addOption(optionOf(SETTINGS.copies, byService(parserOf(SETTINGS.copies))))
     .option('--ungroup', 'forget which services earlier deploys have placed')

@@ -57,6 +57,7 @@ export interface DeployOptions
   readonly cpu?: number
   readonly once?: boolean
   readonly failback?: boolean
+  readonly address?: ByService<string> | false
   readonly standby?: boolean
   readonly standbyOn?: ByService<string>
   readonly standbyInclude?: string[]
@@ -260,7 +261,14 @@ async function requestOf(
     // The agent would look for data in a folder of that name on its own host.
     ...(!api.isOverSsh && process.platform === 'linux' && { folder }),
     filledFolders: [...filledFolders],
-    placement: given({ on: on?.get(''), copies: copies?.get(''), cpu, isOnce, failsBack }),
+    placement: given({
+      on: on?.get(''),
+      copies: copies?.get(''),
+      cpu,
+      isOnce,
+      failsBack,
+      address: options.address === false ? '' : options.address?.get(''),
+    }),
     strategy: strategyOf(options),
     // An older agent refuses a request with these fields.
     ...(Object.keys(standby).length > 0 && { standby }),
@@ -291,13 +299,21 @@ function following(
   return { ...where, variables, logins: [...logins], ...options }
 }
 
-function wishesOf({ on, copies, standbyOn }: DeployOptions): DeployRequest['services'] {
-  const services = [on, copies, standbyOn].flatMap((each) => [...(each?.keys() ?? [])]).filter(Boolean)
+function wishesOf({ on, copies, standbyOn, address }: DeployOptions): DeployRequest['services'] {
+  const addresses = address || undefined
+  const services = [on, copies, standbyOn, addresses]
+    .flatMap((each) => [...(each?.keys() ?? [])])
+    .filter(Boolean)
   if (services.length === 0) return undefined
   return Object.fromEntries(
     services.map((name) => [
       name,
-      given({ on: on?.get(name), copies: copies?.get(name), standby: standbyOn?.get(name) }),
+      given({
+        on: on?.get(name),
+        copies: copies?.get(name),
+        standby: standbyOn?.get(name),
+        address: addresses?.get(name),
+      }),
     ]),
   )
 }

@@ -18,6 +18,7 @@ import type { Analysis } from '../../../../../providers/projects/spec/analyse.ts
 import { wishesIn } from '../../../../../providers/projects/spec/wishes.ts'
 import { abridged } from '../../../../../runtime/text.ts'
 import { refusalsOfHosts } from '../../account/refusals.ts'
+import { inquireAddress, notesWithAddresses } from '../../addresses/plan.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployRequest } from '../../api/deploy/answers.ts'
 import { withSplitNetworks } from '../../networks/plan.ts'
@@ -63,7 +64,11 @@ export async function inquireGroups(
     const survey =
       shape === analysis.shape ? whole.survey : await surveyFor(context, name, shape, request, signal)
     const group = { ...part, survey, standby: await inquireStandby(context, name, request, survey, signal) }
-    return { ...group, hostRefusals: await refusalsOfHosts(context, group, signal) }
+    return {
+      ...group,
+      addressUse: await inquireAddress(context, request.placement?.address, signal),
+      hostRefusals: await refusalsOfHosts(context, group, signal),
+    }
   })
   return { ...whole, groups: await Promise.all(groups) }
 }
@@ -119,9 +124,15 @@ async function partsOf(
   const general = { placement: request.placement ?? {}, standby: request.standby ?? {} }
   const applied = analysis.declared && appliedFlags(planned, analysis.declared, inForce, context.clusterOf())
   const flags = applied ?? flagsOfGroups(planned, wishes, general)
+  const addresses = planned.map(
+    ({ name, old }) => flags.get(name)?.placement.address ?? old?.placement.address,
+  )
   const noted = {
     ...analysis,
-    notes: [...analysis.notes, ...(applied?.values().flatMap(({ notes }) => notes) ?? [])],
+    notes: [
+      ...notesWithAddresses(analysis, addresses),
+      ...(applied?.values().flatMap(({ notes }) => notes) ?? []),
+    ],
   }
   const shapes = new Map([
     [project, analysis.shape],

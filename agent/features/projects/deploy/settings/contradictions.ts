@@ -71,6 +71,7 @@ function ofPlacement(asked: ServiceWish, lines: PlacementLines, section: Section
     ...compared({ ...SETTINGS.copies, byDefault: String(count) }, asked.copies, lines.copies, section),
     ...compared(SETTINGS.cpu, asked.cpu, lines.cpu, section),
     ...compared(SETTINGS.once, asked.isOnce, lines.once, section),
+    ...compared(SETTINGS.address, asked.address === '' ? null : asked.address, lines.address, section),
     ...compared(SETTINGS.failback, asked.failsBack, lines.failback, section),
     ...compared(SETTINGS.standby, asked.standby === 'any' || asked.standby, lines.standby, section),
   ]

@@ -73,10 +73,13 @@ export function declaredFlags(
       return [
         group.name,
         {
-          placement: changedPlacement(DEFAULT_PLACEMENT, {
-            ...placement,
-            ...(staysSingle && { copies: DEFAULT_PLACEMENT.copies }),
-          }),
+          placement: {
+            ...(group.old?.placement.address && { address: '' }),
+            ...changedPlacement(DEFAULT_PLACEMENT, {
+              ...placement,
+              ...(staysSingle && { copies: DEFAULT_PLACEMENT.copies }),
+            }),
+          },
           standby: standby.isWanted
             ? { on: 'any', takeover: 'auto', includes: [], ...standby, isComplete: true }
             : { ...standby, isWanted: false },

@@ -53,6 +53,8 @@ export function projectsOver(client: ConsensusClient) {
     /** The platforms for which hosts have the built images. */
     held: ['linux/amd64'],
     pins: 0,
+    /** What hosts say about the users of addresses. */
+    addressUses: {} as Record<string, string>,
     imageCheck: 'notify' as ReturnType<ProjectsContext['imageCheck']>,
     hasKey: true,
     hasTunnels: true,
@@ -165,6 +167,7 @@ export function projectsOver(client: ConsensusClient) {
         ),
       }
     },
+    surveyAddress: async (address) => world.addressUses[address] ?? null,
     surveyNetworks: async () => world.networks,
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
     accounts: {

@@ -1,0 +1,65 @@
+import { AddressLock } from '../../../../consensus/leases/address-lock.ts'
+import { drawTicket } from '../../../../discovery/mesh/transport/ticket.ts'
+import { FloatingAddress, LOCK_TIMES } from '../../../../providers/floating-address/floating-address.ts'
+import { KernelAddress } from '../../../../providers/floating-address/host-address.ts'
+import { Watchdog } from '../../../../providers/floating-address/watchdog.ts'
+import { Listeners } from '../../../../runtime/listeners.ts'
+import type { Host } from '../../../contract/host.ts'
+
+/** The record of the project takes the place of a lease: it says which host should have the address. */
+class AssignedLock extends AddressLock {
+  /** Empty for no host. Null would keep the address for a moment, as between two holders of a lease. */
+  assignedHost = ''
+
+  override async look(): ReturnType<AddressLock['look']> {
+    return { ...(await super.look()), leaseHolder: this.assignedHost }
+  }
+}
+
+/** The address of a project on one host, with the same lock as an address of `lb.address`. */
+export class LockedAddress {
+  readonly floating: FloatingAddress
+  readonly #lock: AssignedLock
+  readonly #changes = new Listeners()
+
+  constructor(
+    { address, hurriesElection }: { readonly address: string; readonly hurriesElection: boolean },
+    { node, client, clock, log }: Pick<Host, 'node' | 'client' | 'clock' | 'log'>,
+    kernel: Pick<KernelAddress, keyof KernelAddress> = new KernelAddress({ address, interface: null }, clock),
+  ) {
+    const names = { node, address, lease: `address/${address}` }
+    this.#lock = new AssignedLock(
+      { ...names, ...LOCK_TIMES, hurriesElection, releaseTicket: drawTicket() },
+      { client, clock, log },
+    )
+    this.floating = new FloatingAddress(names, {
+      lock: this.#lock,
+      host: kernel,
+      watchdog: new Watchdog({ address, endsWithAgent: false }),
+      leases: { holds: () => true, onChange: (listener) => this.#changes.add(listener) },
+      // No project is taken over before a long lock has expired, so a short lock would only make the address less steady.
+      hasSuccessor: () => false,
+      succeeds: () => false,
+      now: clock.now,
+      log,
+    })
+  }
+
+  /** Says which host should have the address; null for none. */
+  assign(host: string | null): void {
+    if (this.#lock.assignedHost === (host ?? '')) return
+    this.#lock.assignedHost = host ?? ''
+    this.#changes.notify()
+  }
+
+  /** Whether this host answers at the address now. */
+  get isHere(): boolean {
+    return this.floating.status().state === 'here' && this.#lock.heldForMs > 0
+  }
+
+  /** Removes the address, and then frees its lock. */
+  async stop(): Promise<void> {
+    this.assign(null)
+    await this.floating.stop()
+  }
+}

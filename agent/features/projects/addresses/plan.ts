@@ -1,0 +1,112 @@
+import { addressOf, projectOf } from '../../../../providers/projects/model/groups.ts'
+import {
+  hostNetworkPortsOf,
+  recordWithAddress,
+  usesHostNetwork,
+} from '../../../../providers/projects/model/own-address.ts'
+import { rangeText } from '../../../../providers/projects/model/ports/ranges.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { isAmong, whyNoAddress } from '../../../../providers/projects/schedule/eligibility.ts'
+import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
+import { listed } from '../../../../runtime/words.ts'
+import { isLoopback } from '../../../config/host-port.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { PlanRemarks } from '../deploy/adoption.ts'
+import type { DeployChange } from '../deploy/effects.ts'
+import type { DeployInquiry } from '../deploy/inquiry.ts'
+import { notesOf } from '../deploy/notes.ts'
+
+/** Asks the hosts who uses the address that a deploy asks for, unless a project has it. */
+export async function inquireAddress(
+  context: ProjectsContext,
+  address: string | undefined,
+  signal: AbortSignal,
+): Promise<string | null> {
+  if (!address || recordWithAddress(address, context.store.projects.values.values())) return null
+  return context.surveyAddress(address, signal)
+}
+
+/** Returns what the plan of one group refuses and says because of its own address. */
+export function addressRemarks(
+  { addressUse }: DeployInquiry,
+  change: DeployChange,
+  cluster: Cluster,
+): PlanRemarks {
+  const { old, next, hosts, version } = change
+  const placement = next.rollout?.placementAfter ?? next.placement
+  const { address } = placement
+  const before = old?.placement.address
+  const refusals = before === undefined || before === address ? [] : stillBound(version.shape, before)
+  if (address === undefined || version.shape.services.length === 0) return { refusals, notes: [] }
+  const other = recordWithAddress(
+    address,
+    cluster.projects.filter((each) => projectOf(each) !== projectOf(next)),
+  )
+  const use = other ? `is the address of the project "${addressOf(other)}"` : addressUse
+  const remedy = 'choose an unused address outside the DHCP range'
+  const obstacleOn = (name: string): string | [] => whyNoAddress({ placement }, name, cluster) ?? []
+  // A host that has lost the ability has a finding, and must not block an update.
+  const needed = [
+    ...hosts,
+    ...(next.standby?.isWanted && next.standby.node ? [next.standby.node] : []),
+  ].filter((name) => address !== before || !old?.assignments.some(({ node }) => node === name))
+  const others = cluster.nodes.filter((node) => isAmong(placement.on, node) && !needed.includes(node.name))
+  const subject = version.shape.split
+    ? listed(version.shape.services.map(({ name }) => `"${name}"`))
+    : 'the project'
+  return {
+    refusals: [
+      ...refusals,
+      ...(use ? [{ where: null, message: `${address} ${use}`, remedy }] : []),
+      ...needed.flatMap(obstacleOn).map((message) => ({ where: null, message, remedy: '' })),
+    ],
+    notes: [
+      ...notesOf(
+        'own-address',
+        `${address} lives on the host that runs ${subject}. ${withoutQuorum(next, cluster)}`,
+      ),
+      ...notesOf('address-firewall', usesHostNetwork(next) && firewallText(next)),
+      ...notesOf('address-hosts', ...others.flatMap(({ name }) => obstacleOn(name))),
+    ],
+  }
+}
+
+/** Returns the notes about the files, without the warning of ports that are bound to an address which moves with the project. */
+export function notesWithAddresses(
+  { notes, shape }: Analysis,
+  addresses: readonly (string | undefined)[],
+): Analysis['notes'] {
+  const mobile = shape.services
+    .filter(({ published = [] }) => {
+      const bound = published.flatMap(({ boundTo }) => (boundTo && !isLoopback(boundTo) ? boundTo : []))
+      return bound.length > 0 && bound.every((each) => addresses.includes(each))
+    })
+    .map(({ name }) => `"${name}"`)
+  return notes.filter(({ kind, subject = '' }) => kind !== 'bound-address' || !mobile.includes(subject))
+}
+
+function stillBound({ services }: ProjectShape, address: string): PlanRemarks['refusals'] {
+  return services
+    .filter(({ published }) => published?.some(({ boundTo }) => boundTo === address))
+    .map(({ name }) => ({
+      where: null,
+      message: `"${name}" publishes a port on ${address}, which it would no longer have`,
+      remedy: 'change its `ports` too',
+    }))
+}
+
+function withoutQuorum({ standby }: Project, { nodes, pair, neededVoters = [] }: Cluster): string {
+  if (nodes.length === 1) return 'It is gone while the agent is stopped or restarts, even if the containers run'
+  const gone = 'It is gone while that host has no quorum or its agent restarts, even if the containers run'
+  if (pair !== undefined)
+    return `${gone}. With two hosts, that is whenever ${neededVoters.join(' or ') || 'the voter'} is off, until you run \`sudo constellation raft takeover\``
+  return standby?.isWanted ? `${gone} with --takeover manual or --without-quorum` : gone
+}
+
+function firewallText(record: Project): string {
+  const ports = [...new Set(hostNetworkPortsOf(record).map(rangeText))]
+  const which = ports.length > 0 ? listed(ports) : 'those that you list under `ports`'
+  return `a firewall such as ufw blocks the ports of network_mode: host; after the deploy, \`sudo constellation setup --open-ports\` on each host opens ${which}`
+}

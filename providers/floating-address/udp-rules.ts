@@ -1,0 +1,56 @@
+/* The iptables rules that keep UDP working at the address of a project. They match only while the host has that address. */
+import { runTool } from '../forwarding/programs.ts'
+
+const CHAIN = 'CONSTELLATION-ADDRESS'
+
+/** An address at which containers of this host may receive UDP. */
+export interface UdpAddress {
+  readonly address: string
+  /** Programs in the network of the host answer at it. */
+  readonly hasHostPrograms: boolean
+  /** The UDP ports that Docker's own rules lead to containers. */
+  readonly published: readonly { readonly first: number; readonly last: number }[]
+}
+
+/** Replaces the rules, or removes them for an empty list. @throws Error with a message for the operator */
+export async function writeUdpRules(addresses: readonly UdpAddress[]): Promise<void> {
+  await replaceChain('mangle', 'INPUT', addresses.flatMap(droppingRules))
+  await replaceChain('nat', 'PREROUTING', addresses.flatMap(redirectingRules))
+}
+
+/**
+ * NAT decides once for each conntrack entry, and a client with a fixed source port keeps its entry alive. A packet that arrives before
+ * the container listens would therefore shut that client out for good. A dropped packet leaves no entry.
+ */
+function droppingRules({ address }: UdpAddress): readonly string[] {
+  return [
+    `-d ${address} -m socket --nowildcard -j RETURN`,
+    `-d ${address} -m conntrack --ctstate NEW -j DROP`,
+  ]
+}
+
+/**
+ * A program that listens on all addresses usually answers from the host's own address, and the client ignores that answer. After a
+ * redirect to the host's own address, conntrack gives the answer the address that was asked.
+ */
+function redirectingRules({ address, hasHostPrograms, published }: UdpAddress): readonly string[] {
+  if (!hasHostPrograms) return []
+  return [
+    ...published.map(({ first, last }) => `-d ${address} -p udp --dport ${first}:${last} -j RETURN`),
+    // Without --nowildcard this matches only a socket that is bound to the address itself.
+    `-d ${address} -m socket -j RETURN`,
+    `-d ${address} -m addrtype --dst-type LOCAL -m socket --nowildcard -j REDIRECT`,
+  ]
+}
+
+async function replaceChain(table: string, hook: string, rules: readonly string[]): Promise<void> {
+  const jump = `${hook} -p udp -j ${CHAIN}`
+  const hasJump = (await runTool('iptables-nft-save', ['-t', table])).includes(`-A ${jump}\n`)
+  if (!hasJump && rules.length === 0) return
+  const commands =
+    rules.length === 0
+      ? [`-D ${jump}`, `-X ${CHAIN}`]
+      : [...rules.map((rule) => `-A ${CHAIN} ${rule}`), ...(hasJump ? [] : [`-I ${jump}`])]
+  const lines = [`*${table}`, `:${CHAIN} - [0:0]`, ...commands, 'COMMIT\n']
+  await runTool('iptables-nft-restore', ['--noflush'], lines.join('\n'))
+}

@@ -1,0 +1,73 @@
+/* What a record says about the project's own address (`Placement.address`). ADR 67 explains the design. */
+
+import type { PortRange } from './ports/ranges.ts'
+import type { Project } from './project.ts'
+import { isRemoved, liveVersions } from './record.ts'
+import type { CopyReport } from './report.ts'
+import type { ServiceShape } from './version.ts'
+
+/** Returns the address that the running version answers at. A deploy changes it only when the containers are updated. */
+export function addressInForce(record: Project): string | undefined {
+  const { rollout, placement } = record
+  if (rollout?.step === 'preparing' || rollout?.step === 'rolling-back')
+    return (rollout.placementBefore ?? placement).address
+  // A group without services is about to be dropped, and another group may have received its address.
+  return liveVersions(record).at(-1)?.shape.services.length === 0 ? undefined : placement.address
+}
+
+/** Returns the record that has an address, or gets it when a rollout succeeds or fails. */
+export function recordWithAddress(address: string, records: Iterable<Project>): Project | undefined {
+  return [...records].find((record) => {
+    const { placement, rollout, probation } = record
+    const all = [placement, rollout?.placementBefore, rollout?.placementAfter, probation?.placementBefore]
+    return !isRemoved(record) && all.some((each) => each?.address === address)
+  })
+}
+
+/** Returns the host that should have the address of a record; null if no host runs the project. @param reports by host */
+export function addressHostOf(
+  record: Project,
+  reports: ReadonlyMap<string, CopyReport>,
+  isAlive: (host: string) => boolean,
+): string | null {
+  const running = record.assignments.filter(({ version }) => version !== null)
+  const coming = running.find(({ role }) => role === undefined)
+  const leaving = running.find(({ role, node }) => role === 'leaving' && isAlive(node))
+  if (coming === undefined || leaving === undefined) {
+    // A copy that is stopping keeps the address, so that it can close its connections.
+    const stopping = record.assignments.find(({ node }) => reports.get(node)?.running != null)
+    return (coming ?? leaving ?? stopping)?.node ?? null
+  }
+  const report = reports.get(coming.node)
+  if (report?.generation !== coming.generation) return leaving.node
+  const isAboutToBind = needsAddressToStart(record) && report.prepared?.includes(coming.version ?? 0)
+  return report.running !== null || isAboutToBind ? coming.node : leaving.node
+}
+
+/** Tells whether a service of the record has `network_mode: host`. */
+export function usesHostNetwork(record: Project): boolean {
+  return servicesOf(record).some(({ isOnHostNetwork }) => isOnHostNetwork)
+}
+
+/** Returns the ports that Docker publishes for a record. */
+export function dockerPortsOf(record: Project): readonly PortRange[] {
+  return servicesOf(record).flatMap(({ isOnHostNetwork, published = [] }) =>
+    isOnHostNetwork ? [] : published,
+  )
+}
+
+/** Returns the ports that services with `network_mode: host` list. Unlike Docker's ports, they are behind the host's firewall. */
+export function hostNetworkPortsOf(record: Project): readonly PortRange[] {
+  return servicesOf(record).flatMap(({ isOnHostNetwork, published = [] }) =>
+    isOnHostNetwork ? published : [],
+  )
+}
+
+function needsAddressToStart(record: Project): boolean {
+  const ranges = servicesOf(record).flatMap(({ published = [] }) => published)
+  return usesHostNetwork(record) || ranges.some(({ boundTo }) => boundTo === addressInForce(record))
+}
+
+function servicesOf(record: Project): readonly ServiceShape[] {
+  return liveVersions(record).flatMap(({ shape }) => shape.services)
+}

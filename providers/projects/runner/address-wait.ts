@@ -1,0 +1,51 @@
+import { wait } from '../../../runtime/wait.ts'
+import { NotYet } from '../model/errors.ts'
+import { addressInForce } from '../model/own-address.ts'
+import type { Project } from '../model/project.ts'
+import type { RunnerCollaborators } from './collaborators.ts'
+import type { ProjectContainer } from './containers.ts'
+
+/** This outlasts the lock of a host that has failed, and the probe for other devices. */
+const WAIT_MS = 8000
+const LOOK_MS = 50
+
+interface AddressedCopy {
+  readonly project: Project
+  readonly with: Pick<RunnerCollaborators, 'addresses' | 'timers'>
+}
+type Starting = Pick<ProjectContainer, 'bindings' | 'networkMode'>
+
+/** Says why the project's own address is not on this host; null if it is, or if the project has none. */
+export function whyAddressLacks({ project, with: { addresses } }: AddressedCopy): string | null {
+  const address = addressInForce(project)
+  const why = address === undefined ? null : addresses.whyAbsent(address)
+  return why && `its address ${address} is missing: ${why}`
+}
+
+/**
+ * Delays the start of a container that may bind the project's address. A container in the host's network starts without the address
+ * after a bounded time, since most programs listen on all addresses.
+ * @throws as `requireBoundAddress`; the reason of the signal
+ */
+export async function awaitAddress(
+  copy: AddressedCopy,
+  container: Starting,
+  signal: AbortSignal,
+): Promise<void> {
+  if (container.networkMode !== 'host' && !isBound(copy, container)) return
+  const { timers: clock } = copy.with
+  const endMs = clock.now() + WAIT_MS
+  while (whyAddressLacks(copy) !== null && clock.now() < endMs) await wait({ clock, signal }, LOOK_MS)
+  requireBoundAddress(copy, container)
+}
+
+/** Checks that Docker can publish the container's ports on the project's address. @throws NotYet while that address is missing */
+export function requireBoundAddress(copy: AddressedCopy, container: Starting): void {
+  const why = isBound(copy, container) ? whyAddressLacks(copy) : null
+  if (why !== null) throw new NotYet(why)
+}
+
+function isBound({ project }: AddressedCopy, { bindings }: Starting): boolean {
+  const address = addressInForce(project)
+  return address !== undefined && bindings.some(({ hostIp }) => hostIp === address)
+}

@@ -1,0 +1,151 @@
+import t, { type Test } from 'tap'
+import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
+import { objectionsTo } from '../../../../../agent/features/projects/addresses/claims.ts'
+import type { DeployPlan } from '../../../../../agent/features/projects/api/deploy/answers.ts'
+import { projectForecast } from '../../../../../agent/features/projects/forecast/forecast.ts'
+import { addressHostOf, addressInForce } from '../../../../../providers/projects/model/own-address.ts'
+import { whyUnfitStandby } from '../../../../../providers/projects/schedule/fitness.ts'
+import { host } from '../api/fixtures.ts'
+import { requestOf, WEB, WITH_DB, withKey } from '../api/server.ts'
+import { copies, on, SHOP, splitSite } from '../groups/site.ts'
+
+const [ADDRESS, OTHER] = ['192.0.2.53', '192.0.2.54']
+const BOUND = `${WEB}    ports: ["${ADDRESS}:53:53/udp"]\n`
+const at = (address = ADDRESS, more = {}) => ({ placement: { address, ...more } })
+const refused = ({ refusals }: DeployPlan): string =>
+  refusals.map((each) => `${each.message}; ${each.remedy}`).join('\n')
+const said = ({ notes }: DeployPlan, kind: string): string =>
+  notes.flatMap((each) => (each.kind === kind ? each.message : [])).join('\n')
+
+async function site(t: Test) {
+  const made = await splitSite(t)
+  made.world.nodes = [1, 2, 3].map((n) => host(`n${n}`, { networks: [`192.0.2.${n}/24`] }))
+  return made
+}
+
+t.test('an address stays in force until it is changed or given up', async (t) => {
+  const { deploy, put, settle, plan, record, world, root } = await site(t)
+  await deploy(WEB, at())
+  t.ok(world.levels.includes(LEVEL.projectAddresses))
+  world.addressUses[ADDRESS] = 'is in use'
+  t.equal((await plan(WEB, at())).changesNothing, true, 'its own answer is no conflict')
+  await deploy(`${WEB}    command: two\n`)
+  t.match((await root('GET /api/v1/projects/shop/export')).json().settings, { deploy: { address: ADDRESS } })
+  await put(requestOf(`${WEB}    command: three\n`, at(OTHER)))
+  t.equal(addressInForce(record()), ADDRESS, 'the old version keeps its address while hosts prepare')
+  await settle(/ 3$/)
+  t.equal(addressInForce(record()), ADDRESS, 'a failed deploy brings the address back')
+  await deploy(WEB, at(''))
+  t.notOk('address' in record().placement)
+  await deploy(withKey(WEB, `address: ${OTHER}`))
+  t.equal(record().placement.address, OTHER)
+  t.match(refused(await plan(withKey(WEB, `address: ${OTHER}`), at(''))), /delete `address:`/)
+  await deploy(withKey(WEB, ''))
+  t.notOk('address' in record().placement)
+})
+
+t.test('an address that cannot work is refused', async (t) => {
+  const { deploy, plan, put, root, record, world } = await site(t)
+  for (const text of ['127.0.0.2', '224.0.0.1', '192.0.2.256', `${ADDRESS}/24`, 'fd00::1'])
+    t.match(refused(await plan(withKey(WEB, `address: "${text}"`))), /IPv4 address/)
+  t.equal((await put(requestOf(WEB, at(`${ADDRESS}\nlink`)))).statusCode, 400)
+  for (const address of ['198.51.100.1', '192.0.2.255'])
+    t.match(refused(await plan(WEB, at(address))), /outside the networks of n1 \(192.0.2.1\/24\)/)
+  world.addressUses[OTHER] = 'is the router of n1'
+  t.match(refused(await plan(WEB, at(OTHER))), `${OTHER} is the router of n1`)
+  t.match(refused(await plan(WEB, at(ADDRESS, copies(2)))), /only one copy/)
+  t.not(said(await plan(BOUND), 'bound-address'), '')
+  t.equal(said(await plan(BOUND, at()), 'bound-address'), '')
+  await deploy(BOUND, at())
+  t.match(refused(await plan(BOUND, at(''))), /"web" publishes a port on 192.0.2.53/)
+  t.match((await root('POST /api/v1/projects/shop/scale', copies(2))).body, /only one copy/)
+  t.match(refused((await put(requestOf(WEB, at()), 'blog')).json().plan), /address of the project "shop"/)
+  t.match(objectionsTo([OTHER, ADDRESS], [record()]), [{ key: 'lb.address', what: /"shop"/ }])
+  await root('DELETE /api/v1/projects/shop')
+  t.same(objectionsTo([ADDRESS], [record()]), [])
+})
+
+t.test('a host that cannot take the address gets no copy, and is no standby', async (t) => {
+  const { deploy, plan, root, record, world, context } = await site(t)
+  const mend = /n1 may not add .* `sudo constellation setup --project-addresses`/
+  world.nodes[0] = host('n1')
+  const free = await plan(WITH_DB, { ...at(), standby: { isWanted: true } })
+  t.same([free.hosts, free.survival?.node], [['n2'], 'n3'])
+  t.match(said(free, 'address-hosts'), mend)
+  t.match(refused(await plan(WEB, at(ADDRESS, on('n1')))), mend)
+  t.match(refused(await plan(WITH_DB, { ...at(), standby: { on: 'n1' } })), mend)
+  await deploy(WEB, at())
+  t.match((await root('POST /api/v1/projects/shop/move', { to: 'n1' })).body, mend)
+  t.match(whyUnfitStandby(record(), 'n1', context.clusterOf()), mend)
+})
+
+t.test('the plan and what-if tell of the quorum', async (t) => {
+  const { deploy, plan, world, context } = await site(t)
+  t.match(
+    said(await plan(WITH_DB, { ...at(), standby: { isWanted: true } }), 'own-address'),
+    /no quorum.*--takeover manual or --without-quorum/,
+  )
+  t.match(
+    said(await plan(`${WEB}    network_mode: host\n    ports: [53/udp]\n`, at()), 'address-firewall'),
+    /--open-ports.*53\/udp/,
+  )
+  await deploy(WEB, at())
+  const forecast = await projectForecast(
+    { views: {}, readiness: { complete: true } },
+    context,
+    AbortSignal.timeout(30_000),
+  )
+  t.match(await forecast({ lost: new Set(['n1']), hasQuorum: true }, []), [
+    { outcome: 'moves', text: `with the address ${ADDRESS}` },
+  ])
+  t.match(await forecast({ lost: new Set(['n2', 'n3']), hasQuorum: false }, []), [
+    { outcome: 'down', text: /no host has its address/ },
+  ])
+  Object.assign(world, { pair: { own: 'n1', other: 'n2' }, neededVoters: ['n2'] })
+  t.match(said(await plan(WEB), 'own-address'), /whenever n2 is off/)
+  world.nodes.length = 1
+  t.match(said(await plan(WEB), 'own-address'), /while the agent is stopped/)
+})
+
+t.test('in a split project the address follows its services', async (t) => {
+  const { deploy, plan, groups } = await site(t)
+  const addressOfService = (service: string) =>
+    groups().find(({ versions }) => versions.at(-1).shape.services.some(({ name }) => name === service))
+      .placement.address
+  const addresses = () => ['web', 'db'].map(addressOfService)
+  await deploy(SHOP, at())
+  await deploy(SHOP, { services: { db: on('n1') } })
+  t.strictSame(addresses(), [ADDRESS, undefined])
+  t.match(refused(await plan(SHOP, { ...at(), services: { db: { address: ADDRESS } } })), /cannot share/)
+  await deploy(SHOP, { services: { db: { address: OTHER } } })
+  await deploy(SHOP)
+  t.strictSame(addresses(), [ADDRESS, OTHER])
+  await deploy(SHOP, at(''))
+  t.strictSame(addresses(), [undefined, undefined])
+})
+
+for (const [compose, prepared] of [
+  [WEB, 'n1'],
+  [BOUND, 'n2'],
+])
+  t.test(`while the next copy starts on n2, the address is on ${prepared}`, async (t) => {
+    const { deploy, record, change, report, context, root, settle } = await site(t)
+    const holder = (dead = '') =>
+      addressHostOf(record(), context.store.reportsOf('shop'), (name) => name !== dead)
+    await deploy(compose, at())
+    const copy = record().assignments.find(({ node }) => node === 'n1')
+    await change({
+      assignments: [
+        { ...copy, role: 'leaving' },
+        { ...copy, node: 'n2', generation: 99 },
+      ],
+    })
+    t.same([holder(), holder('n1')], ['n1', 'n2'])
+    await report('n2', { state: 'working', running: null, prepared: [1] })
+    t.equal(holder(), prepared)
+    await report('n2')
+    t.equal(holder(), 'n2')
+    await root('POST /api/v1/projects/shop/stop')
+    await settle()
+    t.equal(holder(), null)
+  })
