@@ -71,7 +71,7 @@ export async function keepUp(
     ['holders [SECONDS]', 'who had the address lately', holders],
     [
       'images HOST NAME...',
-      'create images there: gitea, postgres, mariadb, redis, busybox, miniflux, rabbitmq',
+      'create images there: gitea, postgres, mariadb, redis, busybox, miniflux, rabbitmq, bind9, postfix',
       (name = '', ...images) => makeImages(lab.host(name), ...images),
     ],
     [

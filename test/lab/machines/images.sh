@@ -20,9 +20,11 @@ begin() {
   [ $# = 0 ] || ldd "$@" | grep -o '[[:space:]]/[^ ]*' | sort -u | xargs cp -L --parents -t . "$@"
 }
 
-# from_debian_13 PATH...: adds these files and folders of the system in $DEBIAN_13, and the libraries of the programs among them.
-from_debian_13() {
-  chroot "$DEBIAN_13" sh -c 'libraries=$(find "$@" -type f \( -perm -100 -o -name "*.so" \) | xargs ldd 2>&- | grep -o "[[:space:]]/[^ ]*" | sort -u)
+# from_system ROOT PATH...: adds these files and folders of the system in the folder ROOT, and the libraries of the programs among them.
+from_system() {
+  root=$1
+  shift
+  chroot "$root" sh -c 'libraries=$(find "$@" -type f \( -perm -100 -o -name "*.so" \) | xargs ldd 2>&- | grep -o "[[:space:]]/[^ ]*" | sort -u)
     tar -c "$@"; tar -ch $libraries' sh "$@" | tar -xi
 }
 
@@ -125,14 +127,14 @@ END
 
 miniflux() {
   begin
-  from_debian_13 usr/bin/miniflux
+  from_system "$MINIFLUX" usr/bin/miniflux
   tar --numeric-owner -c . | "$@" docker import -c 'ENV PATH=/usr/bin:/bin LISTEN_ADDR=0.0.0.0:8080' -c 'EXPOSE 8080' -c 'USER 65534' \
     -c 'CMD ["/usr/bin/miniflux"]' - miniflux/miniflux:2.2.6
 }
 
 rabbitmq() {
   begin
-  from_debian_13 usr/lib/erlang usr/lib/rabbitmq usr/bin/bash usr/lib/locale/C.utf8
+  from_system "$RABBITMQ" usr/lib/erlang usr/lib/rabbitmq usr/bin/bash usr/lib/locale/C.utf8
   sed -i 's|^redis|rabbitmq|; s|:/data:|:/var/lib/rabbitmq:|' etc/passwd etc/group
   install -d -o 999 -g 999 var/lib/rabbitmq var/log/rabbitmq etc/rabbitmq etc/rabbitmq/conf.d
   echo '[rabbitmq_management].' >etc/rabbitmq/enabled_plugins
@@ -140,6 +142,54 @@ rabbitmq() {
   tar --numeric-owner -c . |
     "$@" docker import -c 'ENV PATH=/usr/lib/rabbitmq/bin:/usr/lib/erlang/bin:/usr/bin:/bin HOME=/var/lib/rabbitmq LANG=C.UTF-8' \
       -c 'VOLUME /var/lib/rabbitmq' -c 'EXPOSE 4369 5672 15672 25672' -c 'CMD ["rabbitmq-server"]' - rabbitmq:4-management
+}
+
+# The TXT record of who.test says where the server sees the question come from: "loopback", "visitor" or "other".
+bind9() {
+  begin /usr/sbin/named
+  mkdir -p etc/bind run/named var/cache/bind
+  echo 'options { directory "/var/cache/bind"; recursion no; notify no; dnssec-validation no; }; controls {};' >etc/bind/named.conf
+  for view in loopback=127.0.0.0/8 visitor=10.0.0.100 other=any; do
+    seen=${view%=*}
+    printf '@ 0 %s\n' 'SOA ns.invalid. root 1 1h 1h 1d 0' 'NS ns.invalid.' "TXT $seen" >"etc/bind/$seen"
+    echo "view $seen { match-clients { ${view#*=}; }; zone who.test { type primary; file \"/etc/bind/$seen\"; }; };" >>etc/bind/named.conf
+  done
+  tar -c . | "$@" docker import -c 'ENV PATH=/usr/sbin:/bin' -c 'VOLUME /var/cache/bind' -c 'EXPOSE 53 53/udp' -c 'CMD ["named", "-g"]' - bind9:9.18
+}
+
+# As most images of mail servers do, it relays for loopback and Docker's ranges. Each refusal names the client's address.
+# Mail for example.com is stored in /var/mail/new.
+postfix() {
+  begin
+  from_system "$POSTFIX" usr/lib/postfix usr/sbin/postsuper usr/sbin/postconf etc/postfix/master.cf etc/services
+  echo postfix:x:100:100::/:/bin/false >>etc/passwd
+  printf '%s\n' postfix:x:100: postdrop:x:101: >>etc/group
+  install -d -o 1000 -g 1000 var/mail
+  install -d -o 100 -g 100 var/lib/postfix
+  mkdir -p var/spool/postfix/pid
+  (cd var/spool/postfix && install -d -o 100 -g 100 active bounce corrupt defer deferred flush hold incoming maildrop private public saved trace)
+  cat >etc/postfix/main.cf <<'END'
+compatibility_level = 3.9
+myhostname = mail.example.com
+inet_protocols = ipv4
+mynetworks = 127.0.0.0/8 172.16.0.0/12 192.168.0.0/16
+smtpd_relay_restrictions = permit_mynetworks reject_unauth_destination
+smtpd_reject_footer = seen from $client_address
+smtpd_peername_lookup = no
+alias_maps =
+maillog_file = /dev/stdout
+virtual_mailbox_domains = example.com
+virtual_mailbox_base = /var
+virtual_mailbox_maps = static:mail/
+virtual_uid_maps = static:1000
+virtual_gid_maps = static:1000
+END
+  chroot . /usr/sbin/postconf -F '*/*/chroot = n'
+  # The names of queued files contain their inode numbers, so postsuper renames them after a copy, as in `postfix start`.
+  printf '%s\n' '#!/bin/sh -e' 'postsuper' 'exec "$@"' >entrypoint.sh
+  chmod 755 entrypoint.sh
+  tar --numeric-owner -c . | "$@" docker import -c 'ENV PATH=/usr/lib/postfix/sbin:/usr/sbin:/bin' -c 'VOLUME /var/mail /var/spool/postfix' \
+    -c 'EXPOSE 25' -c 'ENTRYPOINT ["/entrypoint.sh"]' -c 'CMD ["master", "-i"]' - postfix:3.10
 }
 
 . "$(dirname "$0")/application-images.sh"

@@ -6,8 +6,11 @@ import { runCommand } from '../../real/command.ts'
 import { CACHE, debianRoot, madeOnce } from '../../real/hosts/debian-root.ts'
 import type { Host } from '../../real/hosts/host.ts'
 
-/** The images that are made from packages of Debian 13, and those packages. They are downloaded when one is first needed. */
-const FROM_DEBIAN_13 = { miniflux: 'miniflux', rabbitmq: 'rabbitmq-server' }
+/** The images that are made from packages of Debian 13, and those packages. Each entry is one system, which is downloaded when it is first needed. */
+const FROM_DEBIAN_13: readonly Readonly<Record<string, string>>[] = [
+  { miniflux: 'miniflux', rabbitmq: 'rabbitmq-server' },
+  { postfix: 'postfix' },
+]
 /** The images that are made from their makers' packages on npm and PyPI. The folder to install into follows `install`. */
 const FROM_MAKERS = [
   {
@@ -21,9 +24,10 @@ const FROM_MAKERS = [
 /** Makes images of real applications on a host; `images.sh` has their names. @throws Error with the output of the script */
 export async function makeImages(host: Host, ...names: readonly string[]): Promise<void> {
   const script = [join(import.meta.dirname, 'images.sh'), names.join(' '), ...host.enter()]
-  const isNewer = names.some((name) => name in FROM_DEBIAN_13)
-  const DEBIAN_13 = isNewer ? await debianRoot(Object.values(FROM_DEBIAN_13), 'trixie') : ''
-  const env: Record<string, string> = { DEBIAN_13, NODE: process.execPath }
+  const env: Record<string, string> = { NODE: process.execPath }
+  for (const packages of FROM_DEBIAN_13)
+    for (const name of names.filter((each) => each in packages))
+      env[name.toUpperCase()] = await debianRoot(Object.values(packages), 'trixie')
   for (const { name, release, install } of FROM_MAKERS)
     if (names.includes(name)) env[name.toUpperCase()] = await installed(release, install)
   const { code, err } = await runCommand('sh', script, { env, timeoutMs: 300_000 })
