@@ -8,6 +8,7 @@ import { SICK_GROUPS } from './ordinary/sick.ts'
 import { SLOW } from './ordinary/slow.ts'
 import { TRUTH } from './ordinary/truth.ts'
 import { TWO_HOSTS, TWO_HOSTS_BOOTS } from './ordinary/two-hosts.ts'
+import { PORT_GROUPS } from './ports/groups.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
 import { README } from './readme/scenes.ts'
 import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
@@ -29,7 +30,11 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { name: 'sick', what: 'all groups that begin with sick-', groups: SICK_GROUPS },
   { ...SPLIT, groups: SPLIT_GROUPS },
   { ...DAILY, groups: DAILY_GROUPS },
-  ...[TWO_HOSTS, TWO_HOSTS_BOOTS].map((group) => ({ name: group.name, what: group.what, groups: [group] })),
+  ...[TWO_HOSTS, TWO_HOSTS_BOOTS, ...PORT_GROUPS].map((group) => ({
+    name: group.name,
+    what: group.what,
+    groups: [group],
+  })),
   { ...TRUST, groups: TRUST_GROUPS },
   { name: TRUTH.name, what: TRUTH.what, groups: [TRUTH] },
   { ...BACKUP, groups: BACKUP_GROUPS },

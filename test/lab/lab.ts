@@ -17,7 +17,7 @@ export const COMPOSE_FILE = '/home/admin/compose.yaml'
 export const PROJECTS_DIR = '/var/lib/constellation-projects'
 /** All that the agent, the engine and the projects store. */
 export const DATA_DIRS = [PROJECTS_DIR, '/var/lib/constellation', '/var/lib/docker', '/var/lib/containerd']
-const VISITOR_ADDRESS = '10.0.0.100'
+export const VISITOR_ADDRESS = '10.0.0.100'
 /** The site reports each POST to this port of its host. */
 const ENABLE_FIREWALL = 'ufw allow 514/udp; ufw --force enable'
 const ELECTIONS_MAX = 20

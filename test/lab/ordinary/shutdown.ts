@@ -156,7 +156,8 @@ async function shutDownAll(gitea: Gitea, { off, boots }: (typeof UPS_CASES)[numb
   if (moves > (isAtOnce ? 0 : 1)) throw new Error(`Gitea has moved ${moves} times`)
 }
 
-async function reboot(host: Host): Promise<void> {
+/** Types `systemctl reboot`, and waits until the host has booted again. */
+export async function reboot(host: Host): Promise<void> {
   const boot = await host.booted()
   await host.run('systemctl reboot')
   await eventually(

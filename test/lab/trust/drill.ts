@@ -31,7 +31,8 @@ async function deploy(site: ProjectSite, name: string, compose: object, flags = 
   await site.command(`deploy ./${name} ${flags}`)
 }
 
-function untilPossible(host: Host, drilled: string): Promise<void> {
+/** Waits until the agent of `host` sees no obstacle to a drill. */
+export function untilPossible(host: Host, drilled: string): Promise<void> {
   return eventually(
     'a drill is possible',
     async () => {

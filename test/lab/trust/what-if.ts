@@ -110,7 +110,11 @@ async function cutAndCompare(site: ProjectSite, victim: Host): Promise<readonly 
   return down
 }
 
-async function whatIf(host: Host, target: string): Promise<{ code: number; consequences: Consequence[] }> {
+/** Types `what-if` on a host, and returns its exit code and its forecast. */
+export async function whatIf(
+  host: Host,
+  target: string,
+): Promise<{ code: number; consequences: Consequence[] }> {
   const { code, out, err } = await host.run(`constellation what-if ${target} --json`)
   ok(out !== '', err)
   return {

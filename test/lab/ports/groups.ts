@@ -1,0 +1,18 @@
+import type { Group } from '../projects/groups.ts'
+import { EDGES } from './edges.ts'
+import { FOLLOW } from './follow.ts'
+
+export const PORT_GROUPS: readonly Group[] = [
+  {
+    name: 'ports',
+    what: 'git over ssh, DNS and mail through moves, a reboot and a power cut',
+    isTimed: true,
+    scenes: [FOLLOW],
+  },
+  {
+    name: 'ports-edges',
+    what: 'ports that others use, a drill, restarts of Docker and a lost quorum',
+    isTimed: true,
+    scenes: [EDGES],
+  },
+]
