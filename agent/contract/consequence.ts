@@ -9,6 +9,7 @@ export const SUBJECT_KINDS = [
   'certificates',
   'renewal',
   'project',
+  'port',
   'backups',
   'service',
   'primary',
@@ -36,7 +37,7 @@ export const OUTCOMES = [
 /** What the loss of some hosts would do to one thing. The web UI reads this type, so this file imports nothing. */
 export interface Consequence {
   readonly kind: (typeof SUBJECT_KINDS)[number]
-  /** The project, service, host or address; absent if the cluster has only one thing of this kind. */
+  /** The project, service, host, address or port; absent if the cluster has only one thing of this kind. */
   readonly name?: string
   readonly outcome: (typeof OUTCOMES)[number]
   /** One line for people. */

@@ -137,6 +137,8 @@ interface ProjectViews {
   projectsAtShutdown?: (tell: (line: string) => void) => Promise<ProjectsAtShutdown>
   /** Where each project, or each group of a split project, serves. */
   hostsOfProjects?: () => readonly ProjectHosts[]
+  /** Where clients use the published ports of projects, other than by routes. */
+  portsOfProjects?: () => readonly ProjectPort[]
   /** All rollouts and moves, and the running jobs and backups that a drain of the node would cut short, as sentences. */
   projectWork?: (node: string) => readonly string[]
   /** The projects that follow or mount a source, sorted. Call `projectsGuard` first where a right depends on it. */
@@ -168,6 +170,17 @@ export interface ProjectHosts {
   /** Another host would take the copy of a drained one. */
   readonly canMove: boolean
   readonly failsBack: boolean
+}
+
+/** A published port of a project at one address. */
+export interface ProjectPort extends HostPort {
+  /** Such as `192.168.1.250:2222/tcp`. */
+  readonly name: string
+  readonly project: string
+  readonly protocol: 'tcp' | 'udp'
+  readonly isDns: boolean
+  /** Why an answer there would say nothing about the project; otherwise null. */
+  readonly whyUnreachable: string | null
 }
 
 /** What becomes of the projects of a host that shuts down. */

@@ -11,6 +11,7 @@ const KIND_TEXTS: Readonly<Record<Consequence['kind'], string>> = {
   certificates: 'certificates',
   renewal: 'certificate renewal',
   project: 'projects',
+  port: 'ports',
   backups: 'backups',
   service: 'services',
   primary: 'primaries',

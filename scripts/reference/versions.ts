@@ -51,6 +51,7 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
   },
   backupZones: { feature: 'backup times with a zone', when: '`backup --at` with a zone' },
   followedBuilds: { feature: 'builds on each push', when: '`deploy --from SOURCE --build`' },
+  forwardedPorts: { feature: 'forwarded ports', when: '`deploy --forward`' },
   takeovers: {
     feature: 'takeovers in a cluster of two',
     when: 'the survivor of two hosts becomes the only voter',

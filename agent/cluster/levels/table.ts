@@ -47,6 +47,8 @@ export const LEVEL = {
   distinctNames: 7,
   /** It knows the addresses of projects. An older scheduler would choose a host that does not take the address. */
   projectAddresses: 7,
+  /** It forwards the ports of projects from the floating addresses. An older host would leave them closed. */
+  forwardedPorts: 7,
   /** It applies `x-constellation.deploy`. An older agent would not apply that key to a later deploy or to a followed revision. */
   declaredSettings: 7,
   /** It learns that the other of two hosts has taken the cluster over. An older node would go on leading with its own log. */

@@ -8,7 +8,7 @@ import { setUpApi } from './api/part.ts'
 import type { BackupsContext } from './backups/context.ts'
 import { setUpExec } from './exec/part.ts'
 import { setUpFigures } from './figures/part.ts'
-import { setUpFindings } from './findings/findings.ts'
+import { setUpFindings, setUpPortFindings } from './findings/findings.ts'
 import { setUpJobs } from './jobs/part.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpBackupMetrics, setUpMetrics, setUpNetworkMetrics, setUpPoolMetrics } from './metrics.ts'
@@ -30,6 +30,11 @@ const projectPortsModule = onFirstUse<typeof import('./wiring/project-ports.ts')
   import.meta,
   './wiring/project-ports.ts',
 )
+const completingModule = onFirstUse<typeof import('./ports/completing.ts')>(
+  import.meta,
+  './ports/completing.ts',
+)
+const drilledPortsModule = onFirstUse<typeof import('./ports/drill.ts')>(import.meta, './ports/drill.ts')
 
 const CANARY_REPORT = 'project-canaries'
 
@@ -55,6 +60,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   }
   const scheduling = setUpScheduling(host, store, (lease, signal) => [
     followModule().followLoop(host, { ...context, connectBuilder: images.connectBuilder }, lease, signal),
+    completingModule().completingLoop(host, context, lease),
     canaryModule().canaryLoop(host, context, lease, CANARY_REPORT),
     ...updatesModule().updateLoops(host, { ...context, lookUp: images.lookUp }, lease),
   ])
@@ -105,10 +111,20 @@ export function setUp(host: Host<ProjectsOptions>): void {
     (await import('./canary/own-counters.ts')).ownCounters(host, signal),
   )
   setUpFindings(host, store, scheduling.clusterOf)
+  setUpPortFindings(host, context)
   setUpUpdates(host, context)
   host.forecasts.set('project', async (signal) =>
     (await import('./forecast/forecast.ts')).projectForecast(host, context, signal),
   )
+  host.forecasts.set('port', async () =>
+    (await import('./ports/forecast.ts')).portForecast(
+      [...store.projects.values.values()],
+      context.floating(),
+      await host.views.forwardingObstacles?.(),
+    ),
+  )
+  host.views.portsOfProjects = () =>
+    drilledPortsModule().portsOfProjects([...store.projects.values.values()], context.floating())
   host.forecasts.set('backups', async () => (await import('./forecast/backups.ts')).backupForecast(context))
   host.belongings.push(
     {

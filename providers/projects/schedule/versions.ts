@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { mayBegin } from '../model/conflicts.ts'
 import { groupsOf, nextVersionOf, projectOf } from '../model/groups.ts'
+import { withPortClaims } from '../model/ports/claims.ts'
 import type { Project, Rollout, Strategy } from '../model/project.ts'
 import { versionOf, without, withVersion } from '../model/record.ts'
 import type { Version } from '../model/version.ts'
@@ -34,7 +35,7 @@ export function withRollout(
     ...(wasStopped && { wasStopped }),
   }
   const version = { number, ...made, at: new Date(cluster.nowMs).toISOString() }
-  return { ...withVersion(project, version), wanted: 'running', rollout }
+  return withPortClaims({ ...withVersion(project, version), wanted: 'running', rollout }, cluster.projects)
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   NextDeploy,
   PLACEMENT,
   PlacementSchema,
+  PortDetail,
   StrategySchema,
   Time,
   text,
@@ -229,6 +230,7 @@ export type ServiceMap = Static<typeof ServiceMap>
 export const ProjectDetail = Type.Object({
   ...RecordDetail.properties,
   domains: Type.Optional(Type.Array(Type.Object(DOMAIN), { description: 'Those of `deploy --domain`' })),
+  ports: Type.Optional(Type.Array(PortDetail)),
   urls: Type.Array(Type.String(), { description: 'Where visitors find it, by its routes' }),
   release: Type.Optional(
     Type.Object(

@@ -13,6 +13,7 @@ import type { BackupOperations } from '../backups/operations.ts'
 import type { ProjectRecords } from '../deploy/records.ts'
 import type { DomainSurvey } from '../domains/survey.ts'
 import type { NetworkSurvey } from '../networks/survey.ts'
+import type { HeldAddress } from '../ports/standing.ts'
 import type { ReleaseHosts } from '../release/hosts.ts'
 import type { ProjectObservation } from '../serving/observation.ts'
 import type { ProjectsOptions } from '../settings.ts'
@@ -55,6 +56,8 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   projectHosts(): readonly string[]
   /** Where labels may send Traefik; undefined if this node serves no routes. */
   targetRules(): TargetRules | undefined
+  /** The addresses of `lb.address`, and their hosts. */
+  floating(): readonly HeldAddress[]
   /** Where visitors find a project. */
   urlsOf(name: string): Promise<string[]>
   /** Asks for those URLs through a Traefik. */

@@ -12,6 +12,7 @@ import type { ProjectsContext } from './context.ts'
 import { addApiRoutes } from './routes.ts'
 
 const urlsModule = onFirstUse<typeof import('./urls.ts')>(import.meta, './urls.ts')
+const standingModule = onFirstUse<typeof import('../ports/standing.ts')>(import.meta, '../ports/standing.ts')
 const visitsModule = onFirstUse<typeof import('./visits.ts')>(import.meta, './visits.ts')
 
 const ROUTES_REPORT = 'project-routes'
@@ -51,6 +52,7 @@ export function setUpApi(
     node: host.node,
     projectHosts: () => host.projectHosts(),
     targetRules: () => host.views.traefik?.targetRules(),
+    floating: () => standingModule().heldAddresses(host),
     urlsOf: (name) => urlsModule().urlsOf(host, name),
     visit: (name, signal) => visitsModule().visitRoutes(host, ROUTES_REPORT, name, signal),
     sourcesUsing: (secret) => host.views.sourcesUsing?.(secret) ?? [],

@@ -74,3 +74,15 @@ export const NextDeploy = Type.Object(
 export type NextDeploy = Static<typeof NextDeploy>
 
 export const mayBeStale = flag('This node has no leader, so it may have missed changes')
+
+export const PortDetail = Type.Object({
+  port: text('Such as 2222/tcp or 6000-6010/udp; "any port" for a service in the network of its host'),
+  service: Type.String(),
+  addresses: Type.Array(text('A floating address that forwards it, or the own address of the project')),
+  cause: nullable(text('Why a floating address does not forward it, such as mail, existing, bound or taken')),
+  text: text('What becomes of it, in one line'),
+  advice: Type.Array(text('A warning or a remedy')),
+  staysBehind: flag('Its clients lose it when the project moves, and no user has chosen that'),
+  isNotable: Type.Optional(flag('In a plan: it changes, or needs a decision')),
+})
+export type PortDetail = Static<typeof PortDetail>

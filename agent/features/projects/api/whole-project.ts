@@ -48,11 +48,17 @@ export async function wholeDetail(
     project.autoUpdate &&
     (await import('../updates/listing.ts')).autoUpdateDetail(context, [project, ...others], cluster)
   const domains = routingOf(project)?.domains.map(({ name, service, port }) => ({ name, service, port }))
+  const ports = (await import('../ports/detail.ts')).portDetails(
+    [project, ...others],
+    [...latest.values()],
+    context.floating(),
+  )
   const main = {
     ...parts[0].detail,
     ...sourcesDetail(project, context.sources),
     ...(autoUpdate && { autoUpdate }),
     ...(domains && { domains }),
+    ...(ports.length > 0 && { ports }),
     ...(project.release && { release: { node: project.release.node, folder: project.release.folder } }),
     ...(isOnProbation([project, ...others], cluster) && { isOnProbation: true }),
     urls: await context.urlsOf(projectOf(project)),

@@ -9,6 +9,7 @@ import { separationLines } from '../account/separation.ts'
 import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
 import { unreadableWarning } from '../api/backups/unreadable.ts'
 import type { DataRestoreRequest } from '../api/standby-answers.ts'
+import { portLines } from '../ports/lines.ts'
 import { call, pathOf } from './calls.ts'
 import { groupIn, resolveGroup } from './groups.ts'
 import { goalAfter } from './watching/goals.ts'
@@ -50,6 +51,7 @@ export async function runChange(
   const version = isRollback && project.history.find(({ number }) => number === project.rollout?.to)
   if (options.json !== true) {
     if (nextDeploy) io.print(nextDeploy.text)
+    if (verb === 'move') for (const line of portsLeftBehind(project, name)) io.print(line)
     if (version) io.print(`Version ${version.number}: ${version.cause}`)
   }
   // Trouble in another group is no failure of `scale`.
@@ -57,6 +59,14 @@ export async function runChange(
     (verb === 'scale' && groupIn(detail, name)) || detail
   const goal = goalAfter(concerned(project))
   await watchChange(io, api, project, (now) => goal(now && concerned(now)), options, { nextDeploy })
+}
+
+function portsLeftBehind(project: ProjectDetail, record: string): readonly string[] {
+  const moved = (groupIn(project, record) ?? project).services.map(({ name }) => name)
+  return section(
+    'Ports',
+    portLines(project.ports?.filter(({ staysBehind, service }) => staysBehind && moved.includes(service))),
+  )
 }
 
 /** `projects rollback`. */

@@ -8,6 +8,7 @@ import type { CliIo } from '../../../cli/io.ts'
 import { printPossiblyStale } from '../../../cli/no-leader.ts'
 import { cell, localTime, renderTable, section } from '../../../cli/table.ts'
 import type { ProjectDetail, ProjectList, ProjectSummary, RecordDetail } from '../api/answers.ts'
+import { portLines } from '../ports/lines.ts'
 import { backupStatusLines } from './backups/status.ts'
 import { call, PROJECTS_PATH, pathOf, upgradeDetail } from './calls.ts'
 import { serviceMapRows } from './service-map.ts'
@@ -94,6 +95,7 @@ function detailLines(project: ProjectDetail): readonly string[] {
       (project.domains ?? []).map(({ name, service, port }) => [name, `leads to ${service}:${port}`]),
     ),
     ...section('URL', urls),
+    ...section('Ports', portLines(project.ports)),
     ...section('Copies', ofEachGroup(copyRows)),
     ...section('Spares', ofEachGroup(spareLines)),
     ...section(

@@ -34,6 +34,7 @@ export function refusalsOf(context: ProjectsContext, inquiry: DeployInquiry): re
 function levelFor({ analysis, standby, request, pinned, from }: DeployInquiry): Level {
   if (analysis.declared) return LEVEL.declaredSettings
   if (request.placement?.address) return LEVEL.projectAddresses
+  if (request.forward?.length) return LEVEL.forwardedPorts
   if (analysis.shape.names) return LEVEL.distinctNames
   if (from?.build) return LEVEL.followedBuilds
   if (analysis.shape.services.some(({ jobRule }) => jobRule)) return LEVEL.jobRules

@@ -16,6 +16,7 @@ import { adviceOf } from '../../../../runtime/errors.ts'
 import { addressRemarks } from '../addresses/plan.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, PlanNote, Refusal } from '../api/deploy/answers.ts'
+import { withForwarding } from '../ports/deploying.ts'
 import { updateRemarks, withAutoUpdate } from '../updates/deploying.ts'
 import {
   type PlanRemarks,
@@ -156,7 +157,7 @@ function changeOf(
     const { next, operations } = withFollowing(
       context,
       inquiry,
-      withAutoUpdate(made, inquiry),
+      withAutoUpdate(withForwarding(context, made, request), inquiry),
       version.number,
     )
     const hosts = previewOf(next, cluster).hosts.toSorted()

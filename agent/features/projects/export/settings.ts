@@ -57,6 +57,7 @@ export function exportedSettings(
     standbyInclude: [...new Set(groups.flatMap(({ standbyInclude = [] }) => standbyInclude))],
     takeover: groups.find(({ takeover }) => takeover === 'manual')?.takeover,
     allowUnset: versionInForce(main)?.shape.allowsUnset,
+    forward: main.forward,
     healthyWithin: main.healthyWithinMs,
     autoUpdate: main.autoUpdate?.window,
   })

@@ -65,6 +65,24 @@ export const PROJECT_CODES = {
     remedy:
       'Let each host reach the mesh port of the other, or set `mesh.behind_nat` on a host that cannot be reached. Check that both still run projects.',
   },
+  'project-port-behind': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'A project publishes a port that is not forwarded, and a floating address is on another host. Clients that use that address do not reach the port.',
+    remedy:
+      'Deploy the project with `--forward` and the port, or give it its own address with `--address`. If no client uses the floating address, deploy with a `--forward` that leaves the port out, such as `--forward none`.',
+  },
+  'project-port-clash': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'Two projects publish the same port. The floating address forwards it to the project that had it first, but a project that runs on the host of the address receives the clients instead.',
+    remedy:
+      'Publish another port in one of the projects. Or deploy one of them with a `--forward` that leaves the port out, and with an `--on` that keeps it off the hosts of the floating address.',
+  },
   'project-host-away': {
     check: 'projects',
     severity: 'fail',

@@ -10,6 +10,7 @@ import type { Host } from '../../../contract/host.ts'
 import { type Finding, ok } from '../../../findings/finding.ts'
 import type { FindingSource } from '../../../findings/source.ts'
 import { DOCKER_SETTINGS } from '../../docker/settings.ts'
+import type { ProjectsContext } from '../api/context.ts'
 import { finding } from './codes.ts'
 import { isExpected } from './rules/expected.ts'
 import { unscheduledBackups } from './rules/unscheduled.ts'
@@ -75,6 +76,17 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
       const isKnown = (name: string): boolean => projects.values.has(name)
       return clusterOf().isSettled ? unknownProjects(host.node, containers, isKnown) : []
     },
+  })
+}
+
+/** Adds the ports that stay behind, and those that two projects want. */
+export function setUpPortFindings({ findings }: Host, { store, floating }: ProjectsContext): void {
+  const records = () => [...store.projects.values.values()]
+  const rules = () => import('../ports/findings.ts')
+  findings.add({
+    isShared: true,
+    find: async () => (records().length === 0 ? [] : (await rules()).portFindings(records(), floating())),
+    summaries: async () => (records().length === 0 ? [] : (await rules()).portHints(records(), floating())),
   })
 }
 

@@ -18,7 +18,7 @@ export interface DrillPlan {
   readonly moving: readonly string[]
   /** What goes on serving there. */
   readonly dependents: readonly Dependent[]
-  readonly routes: readonly Pick<RouteReport, 'name' | 'whyNotProbed'>[]
+  readonly routes: readonly Pick<RouteReport, 'name' | 'whyNotProbed' | 'protocol'>[]
 }
 
 /** What the requests for one route have met since the baseline. */
@@ -31,8 +31,10 @@ export interface RouteFigures {
 }
 
 export interface RouteReport extends RouteFigures {
-  /** Its URL, or the key of a router that has none. */
+  /** Its URL, or the key of a router that has none, or a port such as `192.168.1.250:2222/tcp`. */
   readonly name: string
+  /** Present for a published port of a project. */
+  readonly protocol?: 'tcp' | 'udp'
   /** `depends`: the drilled host has still served it, or a part of its project. `unknown`: the drill has not shown either. */
   readonly result: 'up' | 'down' | 'depends' | 'unknown'
   /** The HTTP status before the host was taken out. */

@@ -97,11 +97,11 @@ export class Drill {
 
   async #prepare(signal: AbortSignal): Promise<void> {
     const { drilled, probes } = this.#with
-    const hasRoutes = probes.active.length > 0
+    const hasRoutes = (): boolean => probes.active.some(({ target }) => !target.port)
+    const hadRoutes = hasRoutes()
     await probes.takeBaseline(signal)
     signal.throwIfAborted()
-    if (hasRoutes && probes.active.length === 0)
-      throw new Error('no route answers, so the host was not taken out')
+    if (hadRoutes && !hasRoutes()) throw new Error('no route answers, so the host was not taken out')
     // A job or a deploy may have begun meanwhile.
     const obstacles = await drilled.obstacles({ holdsLock: true })
     if (obstacles.length > 0) throw new Error(`the host was not taken out: ${obstacles.join('; ')}`)
@@ -165,6 +165,13 @@ export class Drill {
   #reportOf(probe: Probe): RouteReport {
     const { target, tally, baseline, whyNotProbed } = probe
     const result = tally.isDown ? 'down' : (this.#results.get(probe) ?? 'unknown')
-    return { name: target.name, result, baseline, whyNotProbed, ...tally.figures }
+    return {
+      name: target.name,
+      ...(target.port && { protocol: target.port.protocol }),
+      result,
+      baseline,
+      whyNotProbed,
+      ...tally.figures,
+    }
   }
 }

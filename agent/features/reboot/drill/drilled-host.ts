@@ -82,7 +82,18 @@ export class DrilledHost {
     const ownProjects = new Set(this.#onlyGroups().map(({ project }) => project))
     const isServed = (name: string): boolean =>
       this.#host.catalog.store.instances(name).some(({ status }) => status !== 'critical')
-    const resultOf = ({ target: { services, projects }, tally }: Probe): RouteReport['result'] => {
+    const astray = (this.#host.views.portsOfProjects?.() ?? []).filter(({ whyUnreachable }) => whyUnreachable)
+    const resultOf = ({
+      target: { services, projects, port },
+      tally,
+      whyNotProbed,
+    }: Probe): RouteReport['result'] => {
+      // The answers at a port may have come from another project.
+      if (
+        whyNotProbed === null &&
+        astray.some(({ name, project }) => name === port?.name && project === port.project)
+      )
+        return 'down'
       // Traefik answers with a login or a redirect even if nothing is left behind it.
       if (tally.isDown || (services.length > 0 && !services.some(isServed))) return 'down'
       if (services.some((name) => ownServices.has(name)) || projects.some((name) => ownProjects.has(name)))

@@ -10,6 +10,7 @@ import type { DrillPlan, DrillState } from './answers.ts'
 import { Drill } from './drill.ts'
 import { DrilledHost } from './drilled-host.ts'
 import { DrillKeys } from './keys.ts'
+import { portIntervalMsOf, portTargetsOf } from './ports.ts'
 import { intervalMsOf, Probes } from './probes.ts'
 import { type Target, targetsOf } from './targets.ts'
 import { DURATION_S } from './timing.ts'
@@ -68,10 +69,11 @@ export class OwnDrills {
     const host = this.#host
     const node = drilled.member.name
     const entry = await entryOf(host, node)
-    const targets = await this.#targets(node, entry?.address ?? '127.0.0.1')
+    const routes = await this.#targets(node, entry?.address ?? '127.0.0.1')
+    const targets = [...routes, ...portTargetsOf(host.views.portsOfProjects?.() ?? [])]
     const secondsMin = Math.ceil((ROUNDS_MIN * intervalMsOf(targets)) / 1000)
     const obstacles = [...(await drilled.obstacles({ holdsLock: false }))]
-    if (entry === null && targets.length > 0)
+    if (entry === null && routes.length > 0)
       obstacles.push(
         'no other host reaches the floating address or, without one, has a Traefik to probe the routes',
       )
@@ -89,9 +91,20 @@ export class OwnDrills {
       dependents: drilled
         .dependents()
         .filter(({ kind, name }) => kind !== 'project' || !moving.includes(name)),
-      routes: targets.map(({ name, whyNotProbed }) => ({ name, whyNotProbed })),
+      routes: targets.map(({ name, whyNotProbed, port }) => ({
+        name,
+        whyNotProbed,
+        ...(port && { protocol: port.protocol }),
+      })),
     }
-    return { plan, probes: new Probes(targets, entry ?? { address: null, ports: DEFAULT_ENTRY_PORTS }) }
+    return {
+      plan,
+      probes: new Probes(
+        targets,
+        entry ?? { address: null, ports: DEFAULT_ENTRY_PORTS },
+        portIntervalMsOf(seconds),
+      ),
+    }
   }
 
   async #targets(node: string, anyHost: string): Promise<readonly Target[]> {

@@ -1,4 +1,5 @@
 import { pause } from '../../../../runtime/wait.ts'
+import { probePort } from './ports.ts'
 import { Tally } from './tally.ts'
 import type { Target } from './targets.ts'
 import { type Entry, faultOf, visit } from './visit.ts'
@@ -27,8 +28,9 @@ export class Probes {
   readonly all: readonly Probe[]
   readonly intervalMs: number
   readonly #entry: Entry
+  readonly #portIntervalMs: number
 
-  constructor(targets: readonly Target[], entry: Entry) {
+  constructor(targets: readonly Target[], entry: Entry, portIntervalMs = 0) {
     this.all = targets.map((target) => ({
       target,
       tally: new Tally(),
@@ -38,6 +40,7 @@ export class Probes {
     }))
     this.intervalMs = intervalMsOf(targets)
     this.#entry = entry
+    this.#portIntervalMs = portIntervalMs
   }
 
   /** The routes that get requests. */
@@ -49,10 +52,17 @@ export class Probes {
   async takeBaseline(signal: AbortSignal): Promise<void> {
     const urls = new Set(this.all.map(({ url }) => url))
     const faults = new Map<Probe, string>()
+    const answering = new Set<Probe>()
     for (let round = 0; round < BASELINE_ROUNDS; round++) {
       const visits: Promise<void>[] = []
       // An entry point may redirect to HTTPS, or add TLS to routers that say nothing of it. So the last round tries that.
       const look = async (probe: Probe): Promise<void> => {
+        if (probe.target.port) {
+          const fault = answering.has(probe) ? null : await probePort(probe.target.port)
+          if (fault === null) answering.add(probe)
+          else faults.getOrInsert(probe, fault)
+          return
+        }
         const isUnproven = probe.baseline === null || (probe.baseline >= 300 && probe.baseline < 400)
         const secure = probe.url.replace(/^http:/, 'https:')
         const url = round === BASELINE_ROUNDS - 1 && isUnproven && !urls.has(secure) ? secure : probe.url
@@ -65,21 +75,31 @@ export class Probes {
       await Promise.all(visits)
     }
     for (const [probe, fault] of faults)
-      if (probe.baseline === null) probe.whyNotProbed = `it failed before the drill: ${fault}`
+      if (probe.baseline === null && !answering.has(probe))
+        probe.whyNotProbed = `it failed before the drill: ${fault}`
   }
 
   /** Counts requests until the signal aborts, and then waits for those under way. */
   async run(signal: AbortSignal): Promise<void> {
     const counting = new Map<Probe, Promise<void>>()
+    const dueMs = new Map<Probe, number>()
     const count = async (probe: Probe): Promise<void> => {
       const sentMs = performance.now()
-      const [answer] = await Promise.all([visit(probe.url, this.#entry), counting.get(probe)])
-      const isGone = typeof answer !== 'string' && answer.status === 404 && probe.baseline !== 404
-      probe.tally.add(sentMs, isGone ? 'status 404' : faultOf(answer))
+      if (sentMs < (dueMs.get(probe) ?? 0)) return counting.get(probe)
+      if (probe.target.port) dueMs.set(probe, sentMs + this.#portIntervalMs)
+      const [fault] = await Promise.all([this.#faultOf(probe), counting.get(probe)])
+      probe.tally.add(sentMs, fault)
     }
     while (!signal.aborted && this.active.length > 0)
       await this.#round((probe) => counting.set(probe, count(probe)), signal)
     await Promise.all(counting.values())
+  }
+
+  async #faultOf({ target, url, baseline }: Probe): Promise<string | null> {
+    if (target.port) return probePort(target.port)
+    const answer = await visit(url, this.#entry)
+    const isGone = typeof answer !== 'string' && answer.status === 404 && baseline !== 404
+    return isGone ? 'status 404' : faultOf(answer)
   }
 
   async #round(send: (probe: Probe) => void, signal: AbortSignal): Promise<void> {

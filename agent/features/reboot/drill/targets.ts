@@ -6,6 +6,7 @@ import { objectAt } from '../../../../providers/traefik/syntax/json.ts'
 import type { TraefikDocument } from '../../../../providers/traefik/view/served.ts'
 import type { Steps } from '../../../../runtime/steps.ts'
 import { byName } from '../../../../runtime/text.ts'
+import type { ProjectPort } from '../../../contract/views.ts'
 
 const PROBED_MAX = 500
 
@@ -16,6 +17,8 @@ export interface Target {
   readonly whyNotProbed: string | null
   readonly services: readonly string[]
   readonly projects: readonly string[]
+  /** Present if the target is a published port, not a route of Traefik. */
+  readonly port?: ProjectPort
 }
 
 /** Lists the routes of all routers for a drill of `node`. `anyHost` is the host name for rules that name none. */

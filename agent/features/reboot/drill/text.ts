@@ -34,7 +34,7 @@ export function planLines(
   seconds: number,
 ): readonly string[] {
   const { node, from, address, leases, moving, dependents, routes } = plan
-  const probed = counted(routes.filter(({ whyNotProbed }) => whyNotProbed === null).length, 'route')
+  const probed = routesAndPorts(routes.filter(({ whyNotProbed }) => whyNotProbed === null))
   const item = (what: string, names: readonly string[]) =>
     names.length > 0 ? [`${what}: ${names.join(', ')}`] : []
   return paragraphs([
@@ -89,18 +89,26 @@ export function reportLines(
 }
 
 function verdictLine(node: string, { routes, interruption }: DrillReport, verdict: Verdict): string {
-  const count = (wanted: string): number => routes.filter(({ result }) => result === wanted).length
+  const having = (wanted: string) => routes.filter(({ result }) => result === wanted)
+  const count = (wanted: string): number => having(wanted).length
   switch (verdict) {
     case 'incomplete':
       return `incomplete: ${interruption}`
     case 'down':
-      return `failed: ${counted(count('down'), 'route')} stayed down`
+      return `failed: ${routesAndPorts(having('down'))} stayed down`
     case 'depends':
       return `failed: the cluster depends on ${node}; \`constellation what-if ${node}\` says what would help`
     case 'passed':
       if (count('up') === 0) return `passed: ${node} has handed over its work, but no route was probed`
-      return `passed: ${counted(count('up'), 'route')} answered without ${node}${count('unknown') > 0 ? `; ${count('unknown')} could not be probed` : ''}`
+      return `passed: ${routesAndPorts(having('up'))} answered without ${node}${count('unknown') > 0 ? `; ${count('unknown')} could not be probed` : ''}`
   }
+}
+
+function routesAndPorts(targets: DrillPlan['routes']): string {
+  const ports = targets.filter(({ protocol }) => protocol !== undefined).length
+  const routes = counted(targets.length - ports, 'route')
+  if (ports === 0) return routes
+  return ports === targets.length ? counted(ports, 'port') : `${routes} and ${counted(ports, 'port')}`
 }
 
 function movedLine(node: string, { name, hosts, newHosts, failsBack }: DrillReport['moved'][number]): string {

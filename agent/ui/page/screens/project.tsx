@@ -16,6 +16,7 @@ import { Domains } from '../parts/projects/domains.tsx'
 import { FiguresSection } from '../parts/projects/figures.tsx'
 import { Images } from '../parts/projects/images.tsx'
 import { Jobs } from '../parts/projects/jobs.tsx'
+import { Ports } from '../parts/projects/ports.tsx'
 import { ServiceDiagram } from '../parts/service-map.tsx'
 import { Prose, State, Time } from '../parts/text.tsx'
 import { deploy } from '../questions/deploy.tsx'
@@ -39,6 +40,7 @@ export function ProjectScreen({ name }: { readonly name: string }): VNode {
         {(project) => (
           <>
             <Domains project={project} />
+            <Ports project={project} />
             <ServiceDiagram project={project} />
             {(project.groups ?? [{ ...project, label: undefined }]).map((each) => (
               <Fragment key={each.summary.name}>

@@ -6,6 +6,8 @@ import { ProjectError } from '../../model/errors.ts'
 import { modeOf } from '../../model/mode.ts'
 import { recordWithAddress } from '../../model/own-address.ts'
 import { isPooled, poolName } from '../../model/pooled.ts'
+import { withPresentClaims } from '../../model/ports/claims.ts'
+import { type Forwarding, forwardingOf } from '../../model/ports/wishes.ts'
 import type { Move, Project, RestoredBackup } from '../../model/project.ts'
 import { copiesOf, isRemoved, versionOf, withHostReplaced, without, withVersion } from '../../model/record.ts'
 import type { Version } from '../../model/version.ts'
@@ -32,7 +34,7 @@ export interface RestoreCommand {
     Pick<StoredBackup, 'copy'>
   readonly saved: Pick<
     BackupManifest,
-    'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items' | 'folders'
+    'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items' | 'folders' | keyof Forwarding
   >
   /** The version of the backup, with the names that its files and secrets have in this cluster. */
   readonly content: VersionContent
@@ -82,7 +84,7 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
     isSameContent(version, content) && isDeepStrictEqual(version.restoredSecrets, content.restoredSecrets)
   // All copies have one version, and the data of the others must not meet an older one. The restored copy catches up instead.
   const isKept = current !== undefined && (modeOf(base).hasDataPerCopy || isSame(current))
-  const next = isKept ? base : withVersion(base, withImagesFrom(to, made))
+  const next = isKept ? base : withVersion(withPresentClaims(base), withImagesFrom(to, made))
   const getsPool =
     saved.standby !== null &&
     base.current === null &&
@@ -142,6 +144,7 @@ function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cl
   }
   return {
     ...begun(name, null),
+    ...forwardingOf(saved),
     ...(folders && !content.shape.isolation && { folders }),
     healthyWithinMs,
     placement: content.shape.isolation ? DEFAULT_PLACEMENT : fits ? placement : loose,

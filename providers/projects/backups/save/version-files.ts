@@ -1,4 +1,5 @@
 import type { RunContext } from '../../../schedules/task-runner.ts'
+import { forwardingOf } from '../../model/ports/wishes.ts'
 import type { Project } from '../../model/project.ts'
 import type { Version } from '../../model/version.ts'
 import { refused } from '../../schedule/placement-change.ts'
@@ -11,7 +12,7 @@ import type { BackupSpool } from './spool.ts'
 export async function spoolManifest(
   { store }: BackupHost,
   spool: BackupSpool,
-  { placement, healthyWithinMs, standby, folders }: Project,
+  { placement, healthyWithinMs, standby, folders, ...record }: Project,
   contents: Pick<BackupManifest, 'node' | 'version' | 'items' | 'dumps' | 'excludes' | 'split' | 'oddLinks'>,
 ): Promise<void> {
   const { version } = contents
@@ -25,6 +26,7 @@ export async function spoolManifest(
   const manifest: BackupManifest = {
     format: MANIFEST_FORMAT,
     ...{ ...contents, placement, healthyWithinMs, bundle },
+    ...forwardingOf(record),
     ...(folders && { folders }),
     standby: standby?.isWanted ? { takeover: standby.takeover } : null,
     secrets: Object.fromEntries(secrets.map(([name, value]) => [name, value.toString('base64')])),

@@ -5,7 +5,6 @@
 
 import { projectOf } from '../groups.ts'
 import type { Project } from '../project.ts'
-import { without } from '../record.ts'
 import { divided, overlaps, type PortClaim } from './ranges.ts'
 import { type PortWish, portWishes } from './wishes.ts'
 
@@ -13,7 +12,7 @@ import { type PortWish, portWishes } from './wishes.ts'
 const INHERITED = 0
 /** The order of the first such claim whose project has asked for forwarding. */
 const CONFIRMED = -1
-/** The order of a port that the record does not list, as after a deploy through an agent of an earlier release. */
+/** The order of a port that the record does not list, as after a restore. */
 const UNLISTED = Number.MAX_SAFE_INTEGER
 
 /** Returns the ports of a record, each with its place in the queue. */
@@ -38,7 +37,7 @@ export function claimsOf(record: Project): readonly (PortWish & PortClaim)[] {
  */
 export function withPortClaims(next: Project, before: readonly Project[]): Project {
   const wishes = portWishes(next).filter(isClaimed)
-  if (wishes.length === 0) return without(next, 'portClaims')
+  if (wishes.length === 0) return next
   const isOwn = (record: Project): boolean => projectOf(record) === projectOf(next)
   const own = before
     .filter(isOwn)
@@ -67,6 +66,19 @@ export function withPortClaims(next: Project, before: readonly Project[]): Proje
     return known.length > 0 && known.every(({ order }) => order === claim.order)
   })
   return isSame ? next : { ...next, portClaims }
+}
+
+/** Lists exactly the present claims of a record, so that any other port of a restored version is last in the queue. */
+export function withPresentClaims(record: Project): Project {
+  const portClaims = claimsOf(record)
+    .filter(({ order }) => order !== UNLISTED)
+    .map(({ protocol, first, last, order }) => ({ protocol, first, last, order }))
+  return { ...record, portClaims }
+}
+
+/** Tells whether a record claims a port for which `withPortClaims` has yet to give it a place. */
+export function hasUnlistedClaims(record: Project): boolean {
+  return claimsOf(record).some(({ order }) => order === UNLISTED)
 }
 
 function isClaimed({ cause }: PortWish): boolean {

@@ -48,6 +48,9 @@ export interface PortWish extends PublishedRange {
   readonly risk: 'mail' | 'dns' | null
 }
 
+/** What a project says about forwarding. */
+export type Forwarding = Pick<Project, 'forward' | 'forwardsByDefault'>
+
 type ServiceRange = PublishedRange & Pick<PortWish, 'service' | 'cause'>
 
 /** Returns the fixed ports of a record in ascending order, each port once. During a rollout, both versions count. */
@@ -117,10 +120,10 @@ function causeOf(record: Project, wish: PortWish): OwnCause | null {
   if (wish.boundTo !== undefined && wish.boundTo !== address) return 'bound'
   if (address !== undefined) return 'own-address'
   if (CLUSTER_PORTS.some((port) => overlaps(port, wish))) return 'cluster'
-  if (wish.cause !== null || wish.isRequested) return wish.cause
+  if (wish.isRequested) return wish.cause
   const forward = forwardOf(record)
-  if (forward === undefined) return 'existing'
-  return forward.includes('auto') ? wish.risk : 'declined'
+  if (forward?.includes('auto') === false) return 'declined'
+  return wish.cause ?? (forward === undefined ? 'existing' : wish.risk)
 }
 
 /** Leaves out the longest ranges, so that a range for media does not displace a single port. */
@@ -133,4 +136,9 @@ function bounded(wishes: readonly PortWish[]): PortWish[] {
       count += sizeOf(wish)
       return count > FORWARDED_PORTS_MAX ? { ...wish, cause: 'too-many' } : wish
     })
+}
+
+/** Returns the fields that all groups of a project share, and that a backup keeps. */
+export function forwardingOf({ forward, forwardsByDefault }: Forwarding): Forwarding {
+  return { ...(forward && { forward }), ...(forwardsByDefault && { forwardsByDefault }) }
 }

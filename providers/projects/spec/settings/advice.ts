@@ -8,7 +8,7 @@ const BY_FLAG = new Map<string | undefined, Setting>([
 ])
 
 /** The word after a flag is its value if it is a keyword, a placeholder, or has a character that words of a sentence lack. */
-const VALUE = String.raw`(?:any|auto|manual)\b|"/[^"]*"|(?=[\w.,-]*[A-Z\d=/])[\w.,:=/-]*\w`
+const VALUE = String.raw`(?:any|auto|manual|none)\b(?!,\w)|"/[^"]*"|(?=[\w.,-]*[A-Z\d=/])[\w.,:=/-]*\w`
 /** A flag in code quotes, a flag in a sentence, or else a quoted command or name, which is skipped. */
 const MENTION = new RegExp(
   String.raw`\`(--[a-z-]+)(?: ([^\` ]+))?\`|(?<![\w-])(--[a-z-]+)(?: (${VALUE}))?|\`[^\`]*\`|"[^"]*"`,

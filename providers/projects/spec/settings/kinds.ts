@@ -123,6 +123,25 @@ export const ABSOLUTE_PATH: Kind<string> = {
   schema: matching(/^\//),
 }
 
+/** As `Project.forward`. */
+export const FORWARDED_PORTS: Kind<readonly string[]> = {
+  parse(text) {
+    const entries = [...new Set(text.split(',').map((entry) => entry.trim()))]
+    const isValid = (entry: string): boolean => {
+      const [, first, last = first] = /^([1-9]\d*)(?:-([1-9]\d*))?(?:\/(?:tcp|udp))?$/.exec(entry) ?? []
+      return entry === 'auto' || (Number(first) <= Number(last) && Number(last) <= 65_535)
+    }
+    return /^(all|none)$/.test(text) || entries.every(isValid)
+      ? entries
+      : bad('It must be all, none, auto, or a list of published ports such as auto,25,53/udp.')
+  },
+  print: (entries) => entries.join(),
+  schema: {
+    anyOf: [{ type: 'integer', minimum: 1, maximum: 65_535 }, matching(/^(all|none| *(auto|\d).*)$/)],
+  },
+  joinsLists: true,
+}
+
 export const TAKEOVER: Kind<Standby['takeover']> = {
   parse: (text) => (text === 'auto' || text === 'manual' ? text : bad('It must be auto or manual.')),
   print: String,

@@ -107,6 +107,13 @@ export const DEPLOY_SETTINGS = {
     byDefault: 'false',
     kind: kinds.SWITCH,
   },
+  forward: {
+    key: 'forward',
+    flag: '--forward <ports>',
+    description:
+      'the published ports that the floating address forwards: all, none, or a list such as auto,25,53/udp; a new project has auto, which leaves out mail and DNS',
+    kind: kinds.FORWARDED_PORTS,
+  },
   ...SERVICE_SETTINGS,
   standbyInclude: {
     key: 'standby_include',

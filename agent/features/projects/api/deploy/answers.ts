@@ -13,6 +13,7 @@ import {
   Names,
   PLACEMENT,
   PlacementSchema,
+  PortDetail,
   StrategySchema,
   text,
   typed,
@@ -145,6 +146,13 @@ const DEPLOY_OPTIONS = {
     }),
   ),
   domains: Type.Optional(DomainsRequest),
+  forward: Type.Optional(
+    Type.Array(Type.String({ pattern: '^[a-z0-9/-]{1,15}$' }), {
+      maxItems: 100,
+      description:
+        'The entries of `--forward`, such as auto and 53/udp. An empty list returns to the default',
+    }),
+  ),
   placement: Type.Optional(
     Type.Partial(Type.Object(PLACEMENT), { ...exactly, description: 'What is left out stays as it is' }),
   ),
@@ -358,6 +366,7 @@ export const DeployPlan = Type.Object({
   ),
   autoUpdate: Type.Optional(text('The window in which newer images are rolled out')),
   domains: Type.Optional(Type.Array(Type.Object({ ...DOMAIN, url: Type.String() }))),
+  ports: Type.Optional(Type.Array(PortDetail)),
   unpublishable: Type.Optional(
     Type.Array(Type.Integer(), {
       description: 'Ports of the host without which updates would run side by side; see `domains.unpublish`',

@@ -66,6 +66,11 @@ export function deployCommand(io: CliIo): Command {
     .addOption(onlyInFullHelp(negationOf(SETTINGS.unpublish)))
     .addOption(optionOf(SETTINGS.address, byService(parserOf(SETTINGS.address))))
     .addOption(onlyInFullHelp(negationOf(SETTINGS.address)))
+    .addOption(
+      optionOf(SETTINGS.forward, (text, earlier: readonly string[] = []) =>
+        parserOf(SETTINGS.forward)([...earlier, text].join()),
+      ),
+    )
     .addOption(optionOf(SETTINGS.on, byService(parserOf(SETTINGS.on))))
     .addOption(optionOf(SETTINGS.copies, byService(parserOf(SETTINGS.copies))))
     .option('--ungroup', 'forget which services earlier deploys have placed')

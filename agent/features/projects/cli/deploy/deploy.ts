@@ -62,6 +62,7 @@ export interface DeployOptions
   readonly standbyOn?: ByService<string>
   readonly standbyInclude?: string[]
   readonly takeover?: 'auto' | 'manual'
+  readonly forward?: string[]
   readonly autoUpdate?: string | false
   /** Milliseconds. */
   readonly healthyWithin?: number
@@ -277,6 +278,7 @@ async function requestOf(
       services,
       ungroup: options.ungroup,
       allowUnset: options.allowUnset,
+      forward: options.forward,
       autoUpdate: options.autoUpdate,
       healthyWithinMs: options.healthyWithin,
     }),

@@ -5,6 +5,7 @@ import { formatGoDuration } from '../../../../../runtime/duration.ts'
 import { lasting } from '../../../../../runtime/words.ts'
 import { section } from '../../../../cli/table.ts'
 import type { DeployPlan, Refusal, SettingChange } from '../../api/deploy/answers.ts'
+import { portLines } from '../../ports/lines.ts'
 import { placementText, shortDigests } from '../words.ts'
 import { placed } from './note-lines.ts'
 
@@ -22,6 +23,7 @@ export function planLines(plan: DeployPlan): readonly string[] {
       'Domains',
       (plan.domains ?? []).map(({ url, service, port }) => [url, `leads to ${service}:${port}`]),
     ),
+    ...section('Ports', portLines(plan.ports)),
     ...section('Settings', (plan.settings ?? []).map(settingText)),
     ...section('Loses', (plan.losses ?? []).map(placed)),
     ...section('Update', strategyText(plan.strategy)),

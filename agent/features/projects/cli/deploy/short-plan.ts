@@ -3,6 +3,7 @@ import { showingOf } from '../../../../../providers/projects/spec/note-kinds.ts'
 import { lasting, listed } from '../../../../../runtime/words.ts'
 import { section } from '../../../../cli/table.ts'
 import type { DeployPlan, PlanRisk } from '../../api/deploy/answers.ts'
+import { portLines } from '../../ports/lines.ts'
 import { shortDigests } from '../words.ts'
 import { noteLines, placed } from './note-lines.ts'
 import { groupRows, ofEachGroup, planLines, settingText, sourceRows, strategyText } from './plan.ts'
@@ -19,6 +20,8 @@ export function shortPlanLines(plan: DeployPlan): readonly string[] {
   const { from, settings = [], domains = [], sources = [] } = plan
   const newDomains = from === null || settings.some(({ key }) => key === 'domains') ? domains : []
   const otherSettings = settings.filter(({ key }) => key !== 'domains' || newDomains.length === 0)
+  // The section "Survives" of a first plan tells about the standby.
+  const isImplied = from === null && otherSettings.every(({ key, to }) => key === 'standby' && to === 'true')
   const mayRegroup = from === null || settings.some(({ service }) => service !== undefined)
   return [
     ...section('Project', [headline(plan)]),
@@ -27,11 +30,12 @@ export function shortPlanLines(plan: DeployPlan): readonly string[] {
       plan.groups?.flatMap((group) => groupRows(group).slice(0, mayRegroup ? undefined : 1)) ?? [],
     ),
     ...section('Changes', changeLines(plan)),
-    ...section('Settings', filled(otherSettings.map(settingText), ';')),
+    ...section('Settings', isImplied ? [] : filled(otherSettings.map(settingText), ';')),
     ...section(
       'Domains',
       newDomains.map(({ url, service, port }) => `${url} leads to ${service}:${port}`),
     ),
+    ...section('Ports', portLines(plan.ports?.filter(({ isNotable }) => isNotable))),
     ...section('Sources', sourceRows(sources.filter(({ use }) => use === 'follows' || from === null))),
     ...section('Update', strategyText(plan.strategy)),
     ...section('Downtime', downtimeLines(plan)),

@@ -12,6 +12,7 @@ import { place } from '../../../../../providers/projects/schedule/placing.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployPlan } from '../../api/deploy/answers.ts'
 import { withCanaryNote } from '../../canary/plan.ts'
+import { withPorts } from '../../ports/deploying.ts'
 import { withBackups } from '../backups.ts'
 import type { ProjectInquiry } from '../inquiry.ts'
 import { planOfRecord } from '../plan.ts'
@@ -30,7 +31,11 @@ export function planOf(
   const planned = withBackups(
     context,
     inquiry,
-    planWithoutVersion(context, inquiry, by) ?? planOfGroups(context, inquiry, by),
+    withPorts(
+      context,
+      inquiry,
+      planWithoutVersion(context, inquiry, by) ?? planOfGroups(context, inquiry, by),
+    ),
   )
   const decision = {
     ...planned,

@@ -50,6 +50,7 @@ function ofProject(record: Project | undefined, other: Project | undefined): rea
     shown(SETTINGS.domains, ...domains.map((route) => (isRedirected(route) ? route : { name: route.name }))),
     shown(SETTINGS.unpublish, unpublish),
     shown(SETTINGS.allowUnset, versionInForce(record)?.shape.allowsUnset),
+    shown(SETTINGS.forward, record?.forward),
     shown(SETTINGS.healthyWithin, record?.healthyWithinMs),
     shown(SETTINGS.autoUpdate, record?.autoUpdate?.window),
   ]

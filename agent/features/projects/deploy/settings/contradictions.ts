@@ -49,6 +49,7 @@ export function contradictionsOf(request: DeployRequest, declared: DeclaredDeplo
     ...compared(SETTINGS.standbyInclude, includes, declared.standbyInclude, top),
     ...compared(SETTINGS.takeover, standby.takeover, declared.takeover, top),
     ...compared(SETTINGS.allowUnset, request.allowUnset, declared.allowUnset, top),
+    ...compared(SETTINGS.forward, request.forward, declared.forward, top),
     ...compared(SETTINGS.healthyWithin, healthyWithinMs, declared.healthyWithin, top),
     ...compared(SETTINGS.autoUpdate, window, declared.autoUpdate, top),
     ...Object.entries(services).flatMap(([name, wish]) => {

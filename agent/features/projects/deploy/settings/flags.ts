@@ -42,6 +42,7 @@ export function declaredRequest(
     placement: isTied ? {} : { on: hosts },
     services: {},
     ungroup: true,
+    forward: [...(declared.forward?.value ?? [])],
     autoUpdate: declared.autoUpdate?.value ?? false,
     healthyWithinMs: declared.healthyWithin?.value ?? HEALTHY_WITHIN_MS,
   }

@@ -58,6 +58,7 @@ export function projectsOver(client: ConsensusClient) {
     imageCheck: 'notify' as ReturnType<ProjectsContext['imageCheck']>,
     hasKey: true,
     hasTunnels: true,
+    floating: [] as ReturnType<ProjectsContext['floating']>,
     /** The files of revisions, by id. */
     trees: {} as Record<string, Tree>,
     /** How far the clock is ahead. */
@@ -228,6 +229,7 @@ export function projectsOver(client: ConsensusClient) {
       },
     },
     targetRules: () => world.targetRules,
+    floating: () => world.floating,
     urlsOf: async () => [],
     visit: async () => [],
     sourcesUsing: (secret) => world.sources[secret] ?? [],

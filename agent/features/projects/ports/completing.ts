@@ -1,0 +1,73 @@
+/* Completes the records that no deploy of this release has written: those of earlier releases, and those of restores. */
+
+import type { HeldLease } from '../../../../consensus/client.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import { hasUnlistedClaims, withPortClaims } from '../../../../providers/projects/model/ports/claims.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved } from '../../../../providers/projects/model/record.ts'
+import type { ServiceShape, Version } from '../../../../providers/projects/model/version.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { LEVEL } from '../../../cluster/levels/table.ts'
+import type { Host } from '../../../contract/host.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+const RETRY_MS = 5000
+
+/** Creates the loop for the node that holds the scheduler's lease. It sleeps while all records are complete. */
+export function completingLoop(
+  { log }: Pick<Host, 'log'>,
+  { store, levels }: ProjectsContext,
+  lease: Pick<HeldLease, 'guard'>,
+): Loop {
+  const examined = new WeakSet<Project>()
+  const step = async (signal: AbortSignal): Promise<number> => {
+    // An older agent would take the added fields for a change, and make a new version at the next deploy.
+    if (levels.refusal(LEVEL.forwardedPorts) !== null) return RETRY_MS
+    for (const old of [...store.projects.values.values()]) {
+      if (examined.has(old) || isRemoved(old)) continue
+      const versions: Version[] = []
+      for (const version of old.versions) versions.push(await described(store, old, version))
+      const read = versions.every((each, at) => each === old.versions[at]) ? old : { ...old, versions }
+      const next = hasUnlistedClaims(read) ? withPortClaims(read, [...store.projects.values.values()]) : read
+      if (next !== old && !(await store.swap([{ old, next }], [lease.guard], { signal }))) return RETRY_MS
+      // Files that this node cannot open yet are tried again.
+      if (versions.every(({ bundle, shape }) => !shape.services.some(isUnread) || store.bundle(bundle)))
+        examined.add(old)
+    }
+    return Number.POSITIVE_INFINITY
+  }
+  return new Loop(
+    { retryMs: RETRY_MS },
+    {
+      step,
+      watch: (wake) => [store.onChange(wake)],
+      failed: (err) => log.debug({ err }, 'the ports of projects cannot be recorded now; trying again'),
+    },
+  )
+}
+
+function isUnread({ ports, published }: ServiceShape): boolean {
+  return ports.length > 0 && published === undefined
+}
+
+/** Reads from the files of a version on which addresses it publishes its ports, and where they lead. */
+async function described(
+  store: ProjectsContext['store'],
+  record: Project,
+  version: Version,
+): Promise<Version> {
+  const { shape } = version
+  const bundle = shape.services.some(isUnread) && store.bundle(version.bundle)
+  if (!bundle) return version
+  const { analyse } = await import('../../../../providers/projects/spec/analyse.ts')
+  const read = (await analyse(bundle, projectOf(record), undefined, shape.routing)).shape.services
+  const services = shape.services.map((service) => {
+    const { published, isOnHostNetwork } = read.find(({ name }) => name === service.name) ?? {}
+    return published && isUnread(service)
+      ? { ...service, published, ...(isOnHostNetwork && { isOnHostNetwork }) }
+      : service
+  })
+  return services.every((each, at) => each === shape.services[at])
+    ? version
+    : { ...version, shape: { ...shape, services } }
+}

@@ -1,0 +1,97 @@
+import { isDeepStrictEqual } from 'node:util'
+import { groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { withPortClaims } from '../../../../providers/projects/model/ports/claims.ts'
+import { overlaps, parseRanges, rangeText } from '../../../../providers/projects/model/ports/ranges.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved, liveVersions, without } from '../../../../providers/projects/model/record.ts'
+import { BadValue, FORWARDED_PORTS } from '../../../../providers/projects/spec/settings/kinds.ts'
+import { LEVEL } from '../../../cluster/levels/table.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { DeployPlan, DeployRequest, Refusal } from '../api/deploy/answers.ts'
+import type { PortDetail } from '../api/schemas.ts'
+import type { ProjectInquiry } from '../deploy/inquiry.ts'
+import type { WriteDecision } from '../deploy/records.ts'
+import { portDetails } from './detail.ts'
+
+/** Gives a deployed record the `--forward` of its project. Only a project that is new to an upgraded cluster forwards by default. */
+export function withForwarding(
+  { store, levels, clusterOf }: ProjectsContext,
+  record: Project,
+  request: Pick<DeployRequest, 'forward'>,
+): Project {
+  const stored = store.projects.values.get(projectOf(record))
+  const main = stored === undefined || isRemoved(stored) ? undefined : stored
+  const isDefault = main ? main.forwardsByDefault : levels.refusal(LEVEL.forwardedPorts) === null
+  const forward = request.forward ?? main?.forward ?? []
+  const next: Project = {
+    ...without(record, 'forward', 'forwardsByDefault'),
+    ...(isDefault && { forwardsByDefault: true }),
+    ...(forward.length > 0 && { forward }),
+  }
+  return withPortClaims(next, clusterOf().projects)
+}
+
+/** Adds to a plan what becomes of the published ports, or refuses a wrong `--forward`. */
+export function withPorts(
+  context: ProjectsContext,
+  inquiry: ProjectInquiry,
+  decision: WriteDecision<DeployPlan>,
+): WriteDecision<DeployPlan> {
+  const { answer: plan } = decision
+  const refusals = [...plan.refusals, ...forwardRefusals(inquiry)]
+  if (refusals.length > 0) return { answer: { ...plan, refusals, confirmation: null } }
+  const { projects } = context.clusterOf()
+  const written = [decision.project ?? [], decision.groups ?? []].flat()
+  const after = [...new Map([...projects, ...written].map((each) => [each.name, each])).values()].map(
+    (each) =>
+      projectOf(each) === inquiry.name
+        ? { ...each, current: each.rollout?.to ?? each.current, rollout: null }
+        : each,
+  )
+  const floating = context.floating()
+  const portsAmong = (all: readonly Project[]): PortDetail[] => {
+    const own = groupsOf(inquiry.name, all)
+    const matters = floating.length > 0 || own.some(movesByItself)
+    return portDetails(own, all, floating).map((port) => ({
+      ...port,
+      isNotable: port.staysBehind ? matters : port.addresses.length + port.advice.length > 0,
+    }))
+  }
+  const before = portsAmong(projects)
+  const isOptionChanged = plan.settings?.some(({ key }) => key === 'forward') === true
+  const ports = portsAmong(after).map((port) => {
+    const needsDecision = port.staysBehind && floating.length > 0
+    const isNews = port.isNotable === true && !before.some((each) => isDeepStrictEqual(each, port))
+    return { ...port, isNotable: isOptionChanged || needsDecision || isNews }
+  })
+  return ports.length === 0 ? decision : { ...decision, answer: { ...plan, ports } }
+}
+
+/** A new record has no homes yet, so its files tell whether data will tie it to a host. */
+function movesByItself(record: Project): boolean {
+  const hasData = liveVersions(record).some(({ shape }) => shape.data.some(({ scope }) => scope === 'local'))
+  return record.standby?.isWanted === true || (!hasData && modeOf(record).isRelocatable)
+}
+
+function forwardRefusals({ request: { forward = [] }, analysis }: ProjectInquiry): readonly Refusal[] {
+  if (forward.length === 0 || analysis.shape.services.length === 0) return []
+  const where = analysis.declared?.forward?.where ?? null
+  try {
+    FORWARDED_PORTS.parse(forward.join())
+  } catch (error) {
+    if (!(error instanceof BadValue)) throw error
+    return [{ where, message: 'the value of --forward is wrong', remedy: error.message }]
+  }
+  const published = analysis.shape.services.flatMap((service) => service.published ?? [])
+  const unknown = forward.filter((entry) => {
+    const ranges = parseRanges(entry)
+    return ranges.length > 0 && !ranges.some((range) => published.some((each) => overlaps(each, range)))
+  })
+  if (unknown.length === 0) return []
+  const remedy =
+    published.length === 0
+      ? 'publish the port under "ports", or leave out --forward'
+      : `give --forward the ports of the host: ${published.map(rangeText).join(', ')}`
+  return [{ where, message: `the project publishes no port ${unknown.join(' or ')}`, remedy }]
+}

@@ -1,0 +1,59 @@
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import { rangeText } from '../../../../providers/projects/model/ports/ranges.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved, liveVersions } from '../../../../providers/projects/model/record.ts'
+import type { PortDetail } from '../api/schemas.ts'
+import { type HeldAddress, type PortStanding, portStandings } from './standing.ts'
+import { adviceOf, fateText, firstOf, mayHaveAddress, ON_HOST_NETWORK, ownAddressAdvice } from './texts.ts'
+
+/** Describes the ports of some records for users. @param all every record of the cluster, including these */
+export function portDetails(
+  records: readonly Project[],
+  all: readonly Project[],
+  floating: readonly HeldAddress[],
+): PortDetail[] {
+  const standings = portStandings(all, floating)
+  const published = standings
+    .filter(({ owner }) => records.includes(owner))
+    .map((port): PortDetail => {
+      const { service, cause, staysBehind, owner } = port
+      const { address } = owner.placement
+      return {
+        port: rangeText(port),
+        service,
+        addresses: cause === 'own-address' && address ? [address] : [...port.addresses],
+        cause,
+        text: fateText(port),
+        advice: [...rivalryOf(port), ...adviceOf(port, standings, floating)],
+        staysBehind,
+      }
+    })
+  return [...published, ...records.flatMap(unnamedPortsOf)]
+}
+
+function rivalryOf(port: PortStanding): readonly string[] {
+  const first = firstOf(port)
+  if (first !== undefined && port.boundTo === undefined)
+    return [`while this project runs on the floating address's host, it gets the clients of "${first}"`]
+  return (port.addresses.length > 0 ? port.rivals : []).map(
+    (rival) =>
+      `"${projectOf(rival)}" publishes it too, and gets the clients while it runs on that address's host`,
+  )
+}
+
+/** The files do not say on which ports a service in the host's network listens. */
+function unnamedPortsOf(record: Project): readonly PortDetail[] {
+  if (isRemoved(record) || record.placement.address !== undefined || record.forward?.includes('none'))
+    return []
+  return (liveVersions(record).at(-1)?.shape.services ?? [])
+    .filter(({ isOnHostNetwork, isJob, ports }) => isOnHostNetwork && !isJob && ports.length === 0)
+    .map(({ name: service }) => ({
+      port: 'any port',
+      service,
+      addresses: [],
+      cause: 'host-network',
+      text: `stays behind in a move, since ${ON_HOST_NETWORK}`,
+      advice: mayHaveAddress(record) ? [ownAddressAdvice(record)] : [],
+      staysBehind: true,
+    }))
+}

@@ -1,0 +1,97 @@
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import { rangeText } from '../../../../providers/projects/model/ports/ranges.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { listed } from '../../../../runtime/words.ts'
+import { explained, type Finding, hint, type Summary } from '../../../findings/finding.ts'
+import { finding } from '../findings/codes.ts'
+import { titleOf } from '../findings/rules/with-names.ts'
+import { type HeldAddress, type PortStanding, portStandings, reachedAt, runningHosts } from './standing.ts'
+import { adviceOf, firstOf, worded } from './texts.ts'
+
+/** Reports the ports at which a floating address does not lead to their project. A route makes its own port unnecessary. */
+export function portFindings(
+  records: readonly Project[],
+  floating: readonly HeldAddress[],
+): readonly Finding[] {
+  if (floating.length === 0) return []
+  const all = portStandings(records, floating)
+  const relevant = all.filter(({ owner, isRouted }) => !isRouted && runningHosts(owner).length > 0)
+  return [...Map.groupBy(relevant, ({ owner }) => owner)].flatMap(([owner, ports]) => {
+    const clashes = ports.flatMap((port) => clashOf(port, floating) ?? [])
+    const texts = explained(`${titleOf(owner)} shares a port with another project`, clashes.join('; '))
+    return [
+      ...(clashes.length > 0
+        ? [finding('project-port-clash', { node: null, subject: owner.name, ...texts })]
+        : []),
+      ...leftBehind(
+        owner,
+        ports.filter((port) => port.staysBehind && clashOf(port, floating) === null),
+        all,
+        floating,
+      ),
+    ]
+  })
+}
+
+/** Mentions the clashes of web ports, whose visitors still arrive by their routes. */
+export function portHints(records: readonly Project[], floating: readonly HeldAddress[]): readonly Summary[] {
+  return portStandings(records, floating).flatMap((port) => {
+    const clash = port.isRouted && runningHosts(port.owner).length > 0 && clashOf(port, floating)
+    return clash ? hint('projects', `"${projectOf(port.owner)}": ${clash}; its routes are not affected`) : []
+  })
+}
+
+function clashOf(port: PortStanding, floating: readonly HeldAddress[]): string | null {
+  const first = firstOf(port)
+  if (first !== undefined && (port.staysBehind || port.cause === 'taken'))
+    return `"${first}" has ${rangeText(port)} at the floating address`
+  for (const held of floating.filter(({ address }) => port.staysBehind || port.addresses.includes(address))) {
+    const reached = reachedAt(held, port)
+    if (reached !== undefined && reached !== port.owner)
+      return `${held.address}:${rangeText(port)} leads to "${projectOf(reached)}", which runs on ${held.holder} like that address`
+  }
+  return null
+}
+
+function leftBehind(
+  owner: Project,
+  ports: readonly PortStanding[],
+  all: readonly PortStanding[],
+  floating: readonly HeldAddress[],
+): readonly Finding[] {
+  const isClosed = (held: HeldAddress, port: PortStanding): boolean =>
+    held.holder !== null && reachedAt(held, port) === undefined
+  // A port that the private addresses forward is usually meant for the local network alone.
+  const closed = ports.filter(
+    (port) => port.addresses.length === 0 && floating.some((held) => isClosed(held, port)),
+  )
+  if (closed.length === 0) return []
+  const places = floating
+    .filter((held) => closed.some((port) => isClosed(held, port)))
+    .map(({ address, holder }) => `${address} (on ${holder})`)
+  const present = presentList(owner, all)
+  const advice = [
+    ...new Set(closed.flatMap((port) => adviceOf(port, all, floating))),
+    ...(present === null ? [] : [worded(owner, `--forward ${present} only ends this warning`)]),
+  ]
+  return [
+    finding('project-port-behind', {
+      node: null,
+      subject: owner.name,
+      ...explained(
+        `${titleOf(owner)} has a port that does not answer at the floating address`,
+        `clients reach ${listed(closed.map(rangeText))} on ${listed(runningHosts(owner))}, but not at ${listed(places)}`,
+      ),
+      remedy: `Deploy "${projectOf(owner)}" again: ${advice.join('; ')}.`,
+    }),
+  ]
+}
+
+/** Returns the value of `--forward` that names just what a project forwards now; null if there is no such value. */
+function presentList(record: Project, all: readonly PortStanding[]): string | null {
+  const forwarded = all.filter(
+    ({ owner, addresses }) => projectOf(owner) === projectOf(record) && addresses.length > 0,
+  )
+  // A list is a request, which would open these ports at the public addresses too.
+  return forwarded.some(({ cause }) => cause === 'public') ? null : forwarded.map(rangeText).join() || 'none'
+}

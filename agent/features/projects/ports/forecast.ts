@@ -1,0 +1,132 @@
+import type { ForwardingObstacle } from '../../../../providers/forwarding/port.ts'
+import { addressOf, projectOf } from '../../../../providers/projects/model/groups.ts'
+import { rangeText } from '../../../../providers/projects/model/ports/ranges.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { listed } from '../../../../runtime/words.ts'
+import type { Consequence, Judgement } from '../../../contract/consequence.ts'
+import type { Forecast, Loss } from '../../../contract/forecast.ts'
+import { type HeldAddress, type PortStanding, portStandings, reachedAt, runningHosts } from './standing.ts'
+import { adviceOf, mayHaveAddress, ownAddressAdvice } from './texts.ts'
+
+/** Where things are after a loss, by the consequences for projects and floating addresses. */
+interface Aftermath extends Pick<Loss, 'hasQuorum'> {
+  hostsOf(record: Project): readonly string[]
+  holderOf(held: HeldAddress): string | null
+}
+
+/** Judges the published ports that no route serves, at each address at which clients may use them. */
+export function portForecast(
+  records: readonly Project[],
+  floating: readonly HeldAddress[],
+  obstacles: readonly ForwardingObstacle[] = [],
+): Forecast {
+  const all = portStandings(records, floating)
+  const judge = (port: PortStanding, after: Aftermath): readonly Consequence[] => {
+    const { owner, staysBehind, addresses } = port
+    const at = (address: string, judgement: Judgement): Consequence => ({
+      kind: 'port',
+      name: `${address}:${rangeText(port)}`,
+      ...judgement,
+    })
+    const own = owner.placement.address
+    if (port.cause === 'own-address' && own !== undefined) return [at(own, atOwnAddress(owner, after))]
+    const steps = staysBehind ? remediesOf(port, all, floating) : []
+    const remedy = steps.length > 0 && { remedy: steps.join('\n') }
+    if (floating.length === 0) {
+      const hosts = after.hostsOf(owner)
+      const left =
+        staysBehind && hosts.length > 0 ? runningHosts(owner).filter((host) => !hosts.includes(host)) : []
+      const text = `it stays behind; clients of "${addressOf(owner)}" must use ${listed(hosts)} instead`
+      return left.map((host) => at(host, { outcome: 'reduced', text, ...remedy }))
+    }
+    return floating
+      .filter(({ address }) => staysBehind || addresses.includes(address))
+      .map((held) =>
+        at(held.address, {
+          ...atFloating(port, held, after, obstacles),
+          ...(!addresses.includes(held.address) && remedy),
+        }),
+      )
+  }
+  return (loss, earlier) => {
+    const about = (kind: Consequence['kind'], name?: string) =>
+      earlier.find((each) => each.kind === kind && each.name === name)
+    // The ports cannot be judged without their projects.
+    if (about('project')?.outcome === 'unknown') return []
+    const hostsAfter = (before: readonly string[], found: Consequence | undefined): readonly string[] =>
+      found?.outcome === 'down'
+        ? []
+        : [...(found?.to ?? []), ...before.filter((host) => loss.remaining.has(host))]
+    const after: Aftermath = {
+      hasQuorum: loss.hasQuorum,
+      hostsOf: (record) => hostsAfter(runningHosts(record), about('project', addressOf(record))),
+      holderOf: ({ address, holder }) =>
+        hostsAfter(holder === null ? [] : [holder], about('address', address))[0] ?? null,
+    }
+    return all
+      .filter(({ owner, isRouted }) => !isRouted && runningHosts(owner).length > 0)
+      .filter(({ owner }) => about('project', addressOf(owner))?.outcome !== 'already-down')
+      .flatMap((port) => judge(port, after))
+  }
+}
+
+function remediesOf(
+  port: PortStanding,
+  all: readonly PortStanding[],
+  floating: readonly HeldAddress[],
+): readonly string[] {
+  if (port.cause !== 'no-address') return adviceOf(port, all, floating)
+  return [
+    'run `sudo constellation setup --address ADDRESS` on each host, for a floating address that forwards it',
+    ...(mayHaveAddress(port.owner) ? [ownAddressAdvice(port.owner)] : []),
+  ]
+}
+
+function atOwnAddress(owner: Project, after: Aftermath): Judgement {
+  const name = `"${addressOf(owner)}"`
+  const [host] = after.hostsOf(owner)
+  if (host === undefined) return { outcome: 'down', text: `${name} is down` }
+  if (!after.hasQuorum)
+    return { outcome: 'down', text: `no host has the address of ${name} without a quorum` }
+  return runningHosts(owner).includes(host)
+    ? { outcome: 'holds', text: `it stays with ${name} on ${host}` }
+    : { outcome: 'moves', text: `it follows ${name} to ${host}`, to: [host] }
+}
+
+function atFloating(
+  port: PortStanding,
+  held: HeldAddress,
+  after: Aftermath,
+  obstacles: readonly ForwardingObstacle[],
+): Judgement {
+  const name = `"${addressOf(port.owner)}"`
+  const faultOf = (holder: string | null, hostsOf: Aftermath['hostsOf']): string | null => {
+    const hosts = hostsOf(port.owner)
+    if (hosts.length === 0) return `${name} is down`
+    if (holder === null) return `no host serves this address for ${name}`
+    if (hosts.includes(holder)) return null
+    const reached = reachedAt({ ...held, holder }, port, hostsOf)
+    if (reached === undefined)
+      return `it stays behind: ${name} is on ${listed(hosts)}, and the address on ${holder}`
+    if (reached !== port.owner) return `it leads to "${projectOf(reached)}" on ${holder}, not to ${name}`
+    const obstacle = obstacles.find(
+      (each) =>
+        each.node === holder &&
+        each.protocol === port.protocol &&
+        each.port >= port.first &&
+        each.port <= port.last,
+    )
+    return obstacle ? `${holder} cannot forward it to ${name}: ${obstacle.why}` : null
+  }
+  const [holder, hosts] = [after.holderOf(held), after.hostsOf(port.owner)]
+  const fault = faultOf(holder, after.hostsOf)
+  if (fault !== null)
+    return { outcome: faultOf(held.holder, runningHosts) === null ? 'down' : 'already-down', text: fault }
+  const stays = holder === held.holder && hosts.every((host) => runningHosts(port.owner).includes(host))
+  return port.addresses.includes(held.address)
+    ? { outcome: stays ? 'holds' : 'moves', text: `it is forwarded to ${name} on ${listed(hosts)}` }
+    : {
+        outcome: stays ? 'holds' : 'reduced',
+        text: `it stays behind unless ${name} and the address are both on ${holder}`,
+      }
+}

@@ -1,0 +1,88 @@
+/* Adds to the decision about each port where the projects and the floating addresses are now. */
+
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import { type PortCause, type PortFate, portFates } from '../../../../providers/projects/model/ports/fates.ts'
+import { overlaps } from '../../../../providers/projects/model/ports/ranges.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { optionsOf } from '../../../config/feature-settings.ts'
+import type { Host } from '../../../contract/host.ts'
+import { addressLease } from '../../load-balancer/load-balancer.ts'
+import { LB_SETTINGS } from '../../load-balancer/settings.ts'
+
+/** A floating address, and the host that has its lease. */
+export interface HeldAddress {
+  readonly address: string
+  readonly holder: string | null
+}
+
+/** Some published ports, and the records that they concern. */
+export interface PortStanding extends PortFate {
+  readonly owner: Project
+  /** The records of other projects that publish the same ports on all addresses. */
+  readonly rivals: readonly Project[]
+  /** No floating address leads to the ports after a move, no route replaces them, and no user has chosen that. */
+  readonly staysBehind: boolean
+}
+
+const UNCHOSEN: readonly (PortCause | null)[] = [
+  'existing',
+  'mail',
+  'dns',
+  'public',
+  'too-many',
+  'host-network',
+  'no-address',
+  'taken',
+]
+
+/** Returns the addresses of `lb.address` as this node knows them. */
+export function heldAddresses(host: Pick<Host, 'config' | 'leases'>): readonly HeldAddress[] {
+  return optionsOf(host.config(), LB_SETTINGS).addresses.map((address, position) => ({
+    address,
+    holder: host.leases.list().find(({ name }) => name === addressLease(address, position))?.holder ?? null,
+  }))
+}
+
+/** Returns the ports of all records. */
+export function portStandings(
+  records: readonly Project[],
+  floating: readonly HeldAddress[],
+): readonly PortStanding[] {
+  const byName = new Map(records.map((record) => [record.name, record]))
+  const fates = portFates(
+    records,
+    floating.map(({ address }) => address),
+  ).map((fate) => ({ ...fate, owner: byName.get(fate.record) as Project }))
+  const open = fates.filter(({ boundTo }) => boundTo === undefined)
+  return fates.map((fate) => {
+    const rivals = open.filter(
+      (each) => overlaps(each, fate) && projectOf(each.owner) !== projectOf(fate.owner),
+    )
+    const passesBetweenGroups =
+      fate.cause === 'taken' && !rivals.some(({ record }) => record === fate.takenBy)
+    return {
+      ...fate,
+      rivals: [...new Set(rivals.map(({ owner }) => owner))],
+      staysBehind: !fate.isRouted && !passesBetweenGroups && UNCHOSEN.includes(fate.cause),
+    }
+  })
+}
+
+/** Returns the hosts that are told to run a record. */
+export function runningHosts({ assignments, wanted }: Project): readonly string[] {
+  return assignments.flatMap(({ node, version }) => (version !== null && wanted === 'running' ? node : []))
+}
+
+/**
+ * Returns the record that a client of a floating address reaches at some ports; undefined if none. A container on the host of the
+ * address has the port there, whichever project it is forwarded to.
+ */
+export function reachedAt(
+  { address, holder }: HeldAddress,
+  { owner, rivals, addresses }: PortStanding,
+  hostsOf: (record: Project) => readonly string[] = runningHosts,
+): Project | undefined {
+  if (holder === null) return undefined
+  const local = [owner, ...rivals].find((record) => hostsOf(record).includes(holder))
+  return local ?? (addresses.includes(address) ? owner : undefined)
+}

@@ -1,0 +1,115 @@
+/* The words about ports that the plan, `projects NAME`, `what-if` and the findings share. */
+
+import { isSplit, labelOf, projectOf } from '../../../../providers/projects/model/groups.ts'
+import type { PortCause } from '../../../../providers/projects/model/ports/fates.ts'
+import { rangeText } from '../../../../providers/projects/model/ports/ranges.ts'
+import { FORWARDED_PORTS_MAX, forwardOf } from '../../../../providers/projects/model/ports/wishes.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { adviceForFile } from '../../../../providers/projects/spec/settings/advice.ts'
+import { listed } from '../../../../runtime/words.ts'
+import type { HeldAddress, PortStanding } from './standing.ts'
+
+export const ON_HOST_NETWORK = 'the service uses the network of its host'
+
+const ON_REQUEST: readonly (PortCause | null)[] = ['existing', 'mail', 'dns', 'public']
+const RISKS = {
+  mail: 'forwarded clients have a private address, which can make a mail server an open relay',
+  dns: 'forwarded clients have a private address, which can make a DNS server an open resolver',
+}
+
+/** Says what becomes of some ports. The text follows their numbers and a colon. */
+export function fateText(port: PortStanding): string {
+  const { cause, addresses, owner, staysBehind } = port
+  const forwarded = `forwarded from ${listed(addresses)}, which hides the client's address`
+  if (cause === null) return forwarded
+  if (cause === 'own-address') return `at ${owner.placement.address}, the project's own address`
+  if (addresses.length > 0) return `${forwarded}; ${reasonOf(port, cause)}`
+  if (cause === 'no-address' && staysBehind)
+    return `stays behind in a move without a floating address${mayHaveAddress(owner) ? ` or ${worded(owner, addressFlag(owner))}` : ''}`
+  return `${staysBehind ? 'stays behind in a move' : 'not forwarded'}, since ${reasonOf(port, cause)}`
+}
+
+/** Returns the remedies for ports that stay behind or clash, and the warning about relays and resolvers. */
+export function adviceOf(
+  port: PortStanding,
+  all: readonly PortStanding[],
+  floating: readonly HeldAddress[],
+): string[] {
+  const { owner, cause, risk, staysBehind, addresses } = port
+  const first = firstOf(port)
+  const mayRequest = staysBehind && ON_REQUEST.includes(cause) && first === undefined
+  const source =
+    floating.length === 0 ? 'a floating address, once the cluster has one' : 'the floating address'
+  const lines = [
+    staysBehind &&
+      cause !== 'no-address' &&
+      first === undefined &&
+      mayHaveAddress(owner) &&
+      ownAddressAdvice(owner),
+    mayRequest && `--forward ${requestFor(port, all)} forwards it from ${source}`,
+    (mayRequest || addresses.length > 0) && risk !== null && RISKS[risk],
+    first !== undefined &&
+      (staysBehind || cause === 'taken') &&
+      (port.isRouted
+        ? '--unpublish closes the port of a domain'
+        : `publish another port, or take this one from "${first}" with its --forward`),
+  ]
+  return lines.flatMap((line) => (line === false ? [] : worded(owner, line)))
+}
+
+/** Returns the remedy that keeps the addresses of clients. */
+export function ownAddressAdvice(record: Project): string {
+  return worded(record, `${addressFlag(record)} gives the project an address that follows it`)
+}
+
+function addressFlag(record: Project): string {
+  return isSplit(record) ? `--address ${labelOf(record)}=IP` : '--address IP'
+}
+
+/** Rewords advice for a project whose file has the settings. */
+export function worded({ declared }: Project, advice: string): string {
+  return declared ? adviceForFile(advice) : advice
+}
+
+/** Tells whether `--address` is open to a record. An address is on only one host. */
+export function mayHaveAddress({ placement }: Project): boolean {
+  return placement.copies.max === 1
+}
+
+/** Returns the other project that has the ports at the floating addresses. */
+export function firstOf({ rivals, takenBy }: PortStanding): string | undefined {
+  const record = rivals.find(({ name }) => name === takenBy)
+  return record && projectOf(record)
+}
+
+/** The list replaces the one in force, so it repeats that. The remedy for ssh never opens a mail port along the way. */
+function requestFor({ owner, risk }: PortStanding, all: readonly PortStanding[]): string {
+  const alike = all.filter(
+    (each) =>
+      projectOf(each.owner) === projectOf(owner) &&
+      each.staysBehind &&
+      each.risk === risk &&
+      ON_REQUEST.includes(each.cause),
+  )
+  return [...new Set([...(forwardOf(owner) ?? []), ...alike.map(rangeText)])].join()
+}
+
+function reasonOf(port: PortStanding, cause: Exclude<PortCause, 'own-address'>): string {
+  const first = firstOf(port)
+  return {
+    unread: 'an earlier release has deployed this version, and it has not been examined yet',
+    bound: `it is published only on ${port.boundTo}`,
+    'host-network': ON_HOST_NETWORK,
+    cluster: 'Traefik or the agent uses this port',
+    declined: worded(port.owner, '--forward leaves it out'),
+    'too-many': `a project forwards at most ${FORWARDED_PORTS_MAX} ports`,
+    existing: 'projects from before 0.8.0 forward only on request',
+    mail: 'mail ports are forwarded only on request',
+    dns: 'DNS ports are forwarded only on request',
+    'no-address': 'the cluster has no floating address',
+    public: 'a public floating address forwards only on request',
+    taken:
+      first === undefined ? 'another group of the project has it' : `the project "${first}" had it first`,
+    stopped: 'the project does not run',
+  }[cause]
+}

@@ -1,0 +1,122 @@
+import t from 'tap'
+import { portsOfProjects } from '../../../../../agent/features/projects/ports/drill.ts'
+import { portHints } from '../../../../../agent/features/projects/ports/findings.ts'
+import { portForecast } from '../../../../../agent/features/projects/ports/forecast.ts'
+import { withKey } from '../api/server.ts'
+import { FLOATING, portSite, publishing } from './site.ts'
+
+const SSH = publishing('2222:22')
+const MAIL = publishing('2222:22', '25:25')
+const domain = (name: string) => ({ domains: { add: [`${name}.example.com`] } })
+
+t.test('the plan says what is forwarded, and names what stays behind with both remedies', async (t) => {
+  const { shown, start, world } = await portSite(t)
+  t.same((await shown(MAIL)).split('\n'), [
+    '25/tcp: stays behind in a move, since mail ports are forwarded only on request',
+    '--address IP gives the project an address that follows it',
+    '--forward auto,25/tcp forwards it from the floating address',
+    'forwarded clients have a private address, which can make a mail server an open relay',
+    "2222/tcp: forwarded from 10.0.0.50, which hides the client's address",
+  ])
+  t.match(
+    await shown(MAIL, '--forward auto,25/tcp'),
+    /^25\/tcp: forwarded .*\n.*open relay\n2222\/tcp: forwarded/,
+  )
+  t.match(await shown(withKey(publishing('53:53/udp'), '')), /`forward: auto,53\/udp` .*\n.*open resolver/)
+  t.match(await shown(`${publishing()}    network_mode: host\n`), /^any port: stays behind.*\n--address IP/)
+  const { floating } = world
+  world.floating = []
+  t.equal(await shown(SSH), '2222/tcp: stays behind in a move without a floating address or --address IP')
+  t.equal(await shown(SSH, '--on n1'), '', 'a project that stays on its host needs no line')
+  world.floating = floating
+  await start('shop', 'n1', MAIL)
+  t.match(
+    await shown(`${MAIL}    user: nobody\n`),
+    /^25\/tcp: stays behind.*open relay$/s,
+    'a later plan repeats only what is open',
+  )
+})
+
+t.test('status, `projects NAME` and `projects move` name the ssh port of an earlier project', async (t) => {
+  const { startOld, complete, findings, hold, cli, report } = await portSite(t)
+  const compose = publishing('3000:3000', '2222:22', '127.0.0.1:5432:5432')
+  await startOld('shop', 'n1', compose, domain('git'))
+  await complete()
+  t.match(findings(), [
+    {
+      code: 'project-port-behind',
+      detail: /^clients reach 2222\/tcp on n1, but not at 10.0.0.50 \(on n3\)$/,
+      remedy: /--address IP .*--forward 2222\/tcp .*--forward none/,
+    },
+  ])
+  hold('n1')
+  t.same(findings(), [], 'it answers while the address is on its host')
+  await report('n1')
+  for (const command of ['projects shop', 'projects move shop n2 --detach'])
+    t.match(
+      (await cli(command)).out,
+      /Ports: +2222\/tcp: stays behind.*\n +--address IP.*\n +--forward 2222\/tcp /,
+      command,
+    )
+})
+
+t.test('status is quiet about a port that is forwarded, or that a user has left out', async (t) => {
+  const { start, findings } = await portSite(t)
+  await start('shop', 'n1', MAIL)
+  t.match(findings(), [{ remedy: /--forward 2222\/tcp only ends this warning/ }])
+  for (const forward of ['2222/tcp', 'none', 'all']) {
+    await start('shop', 'n1', MAIL, { forward: [forward] })
+    t.same(findings(), [], forward)
+  }
+})
+
+t.test('two projects with one port are told, also when the address leads to the wrong one', async (t) => {
+  const { start, shown, findings, hold, records, world } = await portSite(t)
+  const compose = publishing('3000:3000', '2222:22')
+  const told = () => findings().map(({ id, detail }) => `${id} ${detail}`)
+  await start('blog', 'n1', compose, domain('blog'))
+  t.match(
+    await shown(SSH),
+    /^2222\/tcp: .*"blog" had it first\n.*gets the clients of "blog"\npublish another port/,
+  )
+  await start('shop', 'n2', compose, domain('shop'))
+  t.same(told(), ['project-port-clash::shop "blog" has 2222/tcp at the floating address'])
+  t.match(portHints(records(), world.floating), [{ message: /"blog" has 3000\/tcp/ }])
+  await start('shop', 'n2', compose, { forward: ['none'] })
+  t.same(told(), [])
+  hold('n2')
+  t.same(told(), [
+    'project-port-clash::blog 10.0.0.50:2222/tcp leads to "shop", which runs on n2 like that address',
+  ])
+  t.match(portsOfProjects(records(), world.floating), [{ whyUnreachable: 'it does not lead to "blog"' }])
+})
+
+t.test('what-if judges each port by where the project and the address go', async (t) => {
+  const { start, hold, records, world, settle, record } = await portSite(t)
+  await start('shop', 'n1', MAIL)
+  hold('n1')
+  const judged = (holder: string, obstacles = []) =>
+    portForecast(
+      records(),
+      world.floating,
+      obstacles,
+    )({ remaining: new Set(['n2', 'n3']), hasQuorum: true }, [
+      { kind: 'address', name: FLOATING, outcome: 'moves', to: [holder] },
+      { kind: 'project', name: 'shop', outcome: 'moves', to: ['n2'] },
+    ])
+  const outcomes = (...args) => judged(...args).map(({ name, outcome }) => `${name} ${outcome}`)
+  t.same(outcomes('n3'), ['10.0.0.50:25/tcp down', '10.0.0.50:2222/tcp moves'])
+  t.match(judged('n3')[0].remedy, /^--address IP.*\n--forward auto,25\/tcp.*\n.*open relay$/)
+  t.equal(outcomes('n2')[0], '10.0.0.50:25/tcp reduced')
+  t.equal(
+    outcomes('n3', [{ node: 'n3', protocol: 'tcp', port: 2222, why: 'in use' }])[1],
+    '10.0.0.50:2222/tcp down',
+  )
+  hold('n3')
+  t.equal(outcomes('n3')[0], '10.0.0.50:25/tcp already-down')
+  world.floating = []
+  t.same(outcomes('n3'), ['n1:25/tcp reduced', 'n1:2222/tcp reduced'])
+  await settle({ placement: { ...record().placement, address: '10.0.0.60' } })
+  t.same(outcomes('n3'), ['10.0.0.60:25/tcp moves', '10.0.0.60:2222/tcp moves'])
+  t.hasStrict(portsOfProjects(records(), [])[0], { host: '10.0.0.60', port: 25, whyUnreachable: null })
+})
