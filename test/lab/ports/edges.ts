@@ -36,7 +36,7 @@ const FIRST: PortProjectModel = {
 
 const HOME: PortProjectModel = {
   name: 'home',
-  service: greeter('home', { network_mode: 'host' }),
+  service: greeter('home', { network_mode: 'host', ports: ['7100:7100'] }),
   data: ['/data'],
   webPort: 8123,
   ownAddress: HOME_ADDRESS,
@@ -56,14 +56,16 @@ export const EDGES: Scene<ProjectSite> = {
   async play(site) {
     const [n1, n2, n3] = site.lab.hosts
     await makeImages(n2, 'busybox', 'bind9')
-    // As under plain Compose, ufw closes the ports of a container in the host's network until the user opens them.
-    await n2.must('ufw allow 7100,8123/tcp')
+    // The plan asks for this, so that the other hosts reach a web server in the host's network.
+    await n2.must('ufw allow 8123/tcp')
     using first = new PortProject(site, FIRST)
     using home = new PortProject(site, HOME)
     using dns = new NameServer(site, DNS_ADDRESS)
     const events = new PortEvents(site, [first, home, dns])
     await events.moveAddress(n1)
     await Promise.all([first.start(), home.start(), dns.start()])
+    // Docker opens no port for a service in the host's network.
+    await site.command('setup --open-ports', n2)
     await events.play('the first deploys', n2, () => events.armed())
     await events.check("a service in the host's network sees the client", async () => {
       const seen = await home.asVisitor(`curl -sSf -m 5 ${HOME_ADDRESS}:8123/cgi-bin/client`)
@@ -87,6 +89,7 @@ export const EDGES: Scene<ProjectSite> = {
     await untilPossible(n1, 'n2')
     await events.play('a drill', n3, () => events.check('the report of the drill', () => drill(site)))
     await events.moveAddress(n2)
+    await events.play('an update', n3, () => Promise.all([first.update(), home.update(), dns.update()]))
     await events.play('a reload of ufw', n3, () => n2.must('ufw reload'))
     await events.play("a restart of Docker on the floating address's host", n3, () =>
       n2.must('systemctl restart docker'),
@@ -118,7 +121,7 @@ async function hostKeepsItsPort(first: PortProject): Promise<void> {
     'systemd-run --collect --unit own systemd-socket-activate -l 7001 --accept --inetd echo host',
   )
   try {
-    await untilFound(first.site, 'port-taken')
+    await untilFound(first.site, 'forwarded-port-taken')
     assert.equal(await greeting(), 'host')
   } finally {
     await holder.must('systemctl stop own')

@@ -44,13 +44,29 @@ export class PortProject extends Application {
 
   /** Deploys the project to n2 with its standby on n3, and returns what the command has printed. */
   async start(): Promise<string> {
-    const { name, service, data, webPort, ownAddress } = this.#model
-    const server = { restart: 'always', ...service, volumes: data.map((path, i) => `data${i}:${path}`) }
+    const { webPort, ownAddress } = this.#model
+    await this.#write(1)
+    const address = ownAddress ? `--address ${ownAddress}` : ''
+    return this.deploy(`${ON_THE_PAIR} --domain ${this.probes.route.name}=server:${webPort} ${address}`)
+  }
+
+  /** Deploys a second version, which replaces the container. */
+  async update(): Promise<void> {
+    await this.#write(2)
+    await this.deploy('')
+  }
+
+  async #write(release: number): Promise<void> {
+    const { name, service, data } = this.#model
+    const server = {
+      restart: 'always',
+      labels: { release: String(release) },
+      ...service,
+      volumes: data.map((path, i) => `data${i}:${path}`),
+    }
     const volumes = Object.fromEntries(data.map((_, i) => [`data${i}`, {}]))
     const files = { 'compose.yaml': JSON.stringify({ services: { server }, volumes }) }
     await this.site.write(name, files, this.site.lab.firewalled)
-    const address = ownAddress ? `--address ${ownAddress}` : ''
-    return this.deploy(`${ON_THE_PAIR} --domain ${this.probes.route.name}=server:${webPort} ${address}`)
   }
 
   /** Deploys the unchanged Compose file, and waits for the route. Returns what the command has printed. */

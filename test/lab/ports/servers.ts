@@ -7,10 +7,10 @@ import type { Host } from '../../real/hosts/host.ts'
 import { NEW_USER } from '../gitea/writer.ts'
 import { FLOATING_ADDRESS, VISITOR_ADDRESS } from '../lab.ts'
 import type { ProjectSite } from '../projects/site.ts'
-import { RELAY_REQUEST } from './probes.ts'
+import { type PortProbe, RELAY_REQUEST } from './probes.ts'
 import { PortProject, withWebServer } from './project.ts'
 
-const MAIL_ADDRESS = '10.0.0.60'
+const MAIL_ADDRESS = '10.0.0.63'
 const REMOTE = `ssh://git@${FLOATING_ADDRESS}:2222/ada/notes.git`
 const SSH =
   'ssh -F none -i key -o BatchMode=yes -o IdentitiesOnly=yes -o ConnectTimeout=5 -o ServerAliveInterval=3'
@@ -88,12 +88,13 @@ export class NameServer extends PortProject implements UsedServer {
       port: 53,
       expected: ownAddress ? /^visitor$/ : /^(visitor|other)$/,
     }
+    const bound: PortProbe = { name: 'DNS bound to the address', kind: 'dns-one-port', ...target, port: 54 }
     super(site, {
       name: 'dns',
       service: {
         image: 'bind9:9.18',
         command: withWebServer('named -n 1', 80),
-        ports: ['53:53', '53:53/udp'],
+        ports: ['53:53', '53:53/udp', ...(ownAddress ? [`${ownAddress}:54:53/udp`] : [])],
       },
       data: ['/var/cache/bind'],
       webPort: 80,
@@ -101,6 +102,7 @@ export class NameServer extends PortProject implements UsedServer {
       probes: [
         { name: 'DNS', kind: 'dns', ...target },
         { name: 'DNS from one port', kind: 'dns-one-port', ...target },
+        ...(ownAddress ? [bound] : []),
       ],
     })
   }
