@@ -59,6 +59,22 @@ t.test('a project that the cluster lacks is created, also at the second attempt'
   }
 })
 
+t.test('a restored project gets its address only if that is free and a host can take it', async (t) => {
+  const { backup, model: original } = updated()
+  const placement = { ...backup.saved.placement, address: '192.0.2.53' }
+  const addressIn = (nets: string, others = [], isolation?: string) => {
+    const model = Object.assign(new Model(), { others })
+    model.host('n2').meta = { ...model.host('n2').meta, nets }
+    const content = { ...backup.content, shape: { ...backup.content.shape, isolation } }
+    return model.restore({ ...backup, content, saved: { ...backup.saved, placement } }, SAVED).record
+      .placement.address
+  }
+  t.equal(addressIn('192.0.2.2/24'), placement.address)
+  t.equal(addressIn('10.0.0.2/24'), undefined)
+  t.equal(addressIn('192.0.2.2/24', [{ ...original.record, name: 'blog', placement }]), undefined)
+  t.equal(addressIn('192.0.2.2/24', [], 'copy'), undefined)
+})
+
 t.test('a project that is created from a backup knows where its Compose file lies', async (t) => {
   const [{ backup }, folders] = [updated(), { n1: '/opt/shop' }]
   t.same(

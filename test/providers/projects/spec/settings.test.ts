@@ -54,6 +54,7 @@ const SAMPLES: Record<string, [string[], string[]]> = {
     ['0', 'half'],
   ],
   once: [['Yes'], ['""']],
+  address: [['192.168.1.53'], ['127.0.0.1', '10.0.0.256', '10.0.0.1/24']],
   failback: [['false'], ['n1']],
   standby: [
     ['true', 'n2'],

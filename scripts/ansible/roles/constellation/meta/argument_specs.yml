@@ -42,6 +42,7 @@ argument_specs:
           traefik: { type: bool, description: Run Traefik in a container. }
           traefik_image: { type: str, description: The image for that. }
           bridge: { type: bool, description: Let containers in bridge networks reach tunnels. }
+          project_addresses: { type: bool, description: Let the host take the addresses of projects. }
           address: { type: str, description: The floating address of the cluster. }
           domain: { type: str, description: The domain of services whose labels give no rule. }
       constellation_config:

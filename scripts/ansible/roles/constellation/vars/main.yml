@@ -10,6 +10,7 @@ _constellation_place_flags: >-
 _constellation_host_flags: >-
   {{ (['--docker'] if constellation_setup.docker | default(false) | bool else [])
      + (['--projects'] if constellation_setup.projects | default(false) | bool else [])
+     + (['--project-addresses'] if constellation_setup.project_addresses | default(false) | bool else [])
      + (['--traefik'] if constellation_setup.traefik | default(false) | bool else [])
      + (['--bridge'] if constellation_setup.bridge | default(false) | bool else [])
      + (['--traefik-image', constellation_setup.traefik_image] if constellation_setup.traefik_image | default('') else []) }}

@@ -125,6 +125,17 @@ t.test('a first deploy plans again when another project has taken its host', asy
   )
 })
 
+t.test('an address is for the project or for a service, and can be given up', async (t) => {
+  for (const [flags, expected] of [
+    ['--no-address --address 10.0.0.9', { placement: { address: '10.0.0.9' } }],
+    ['--address web=10.0.0.9', { services: { web: { address: '10.0.0.9' } } }],
+    ['--no-address', { placement: { address: '' } }],
+  ]) {
+    const { writes } = await run(`deploy FOLDER --dry-run ${flags}`, deploying())
+    t.has(JSON.parse(String(writes[0]?.body)), expected)
+  }
+})
+
 t.test('each flag reaches the agent, and a dry run asks once', async (t) => {
   const flags =
     '--on meta.zone=attic,meta.disk=a=b --copies 2..5 --cpu 70% --no-once --failback --canary 10 --healthy-within 90s'
