@@ -65,6 +65,14 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
     when: 'a deploy with [similar names](../reference/projects/domains.md#similar-names), or with one name in `links` for two services',
     meanwhile: 'Deploys succeed, and the plan says that the name is shared',
   },
+  poolContents: {
+    feature: 'excluded items and external volumes with a standby',
+    when: 'a deploy with `--standby-exclude`, or with `--standby-include` for a volume',
+  },
+  passedTls: {
+    feature: 'domains whose TLS is passed through',
+    when: 'a deploy with a new domain that leads to port 443',
+  },
   jobRules: {
     feature: 'jobs that run once in the cluster',
     when: 'a new version with a [job](../reference/projects/groups.md#jobs), such as a migration',

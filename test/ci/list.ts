@@ -59,6 +59,8 @@ export function allEntries(): readonly Entry[] {
     ...[CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)].map((group) => lab([group])),
     { name: 'data-model', kind: 'data-model', args: SEEDS, isCore: true },
     replay('shutdowns'),
+    replay('includes'),
+    replay('libraries'),
     replay('docker'),
     replay('two-hosts', '--hosts', '2'),
   ]

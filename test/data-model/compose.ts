@@ -22,6 +22,8 @@ export interface Spec {
   /** A variable of the service `web`. */
   readonly revision: number
   readonly mounts: readonly Mount[]
+  /** The sources that `db` mounts at /library/0, /library/1 and so on, and that a standby excludes. They are no stores. */
+  readonly libraries?: readonly string[]
 }
 
 /** What stays the same in all files of a project. */
@@ -61,7 +63,7 @@ export function nameOf(project: Identity, { store, source }: Mount): Name | null
   return 'path' in source ? { path: source.path } : null
 }
 
-export function composeFile(project: Identity, { revision, mounts }: Spec): string {
+export function composeFile(project: Identity, { revision, mounts, libraries = [] }: Spec): string {
   const inLog = (file: string): string => file.replace(LOG_DIR, '/log')
   const hook = inLog(hookFile(project))
   const start = `trap exit TERM; echo /data/* /data/*/* /above/* /above/*/${INNER}/* >>${inLog(startsFile(project))}`
@@ -69,7 +71,11 @@ export function composeFile(project: Identity, { revision, mounts }: Spec): stri
     image: imageOf(project),
     command: ['sh', '-c', `${start}; [ ! -e ${hook} ] || . ${hook}; sleep 1d & wait`],
     labels: { [PROJECT_LABEL]: project.name, [SERVICE_LABEL]: name },
-    volumes: [...mounts.filter((mount) => mount.service === name).map(mountLine), `${LOG_DIR}:/log`],
+    volumes: [
+      ...mounts.filter((mount) => mount.service === name).map(mountLine),
+      ...(name === 'db' ? libraries.map((source, at) => `${source}:/library/${at}`) : []),
+      `${LOG_DIR}:/log`,
+    ],
     ...more,
   })
   const hasJob = mounts.some((mount) => mount.service === 'job')
@@ -85,7 +91,10 @@ export function composeFile(project: Identity, { revision, mounts }: Spec): stri
       web: service('web', { ...network('none'), restart, environment: { REVISION: String(revision) } }),
       ...(hasJob && { job: service('job', { ...network('none'), command: ['true'] }) }),
     },
-    volumes: Object.fromEntries(volumes),
+    volumes: Object.fromEntries([
+      ...volumes,
+      ...libraries.flatMap((each) => (each.includes('/') ? [] : [[each, {}]])),
+    ]),
     'x-constellation': {
       disposable: mounts.flatMap(({ isDisposable, source }) =>
         isDisposable && source.kind === 'volume' ? source.key : [],

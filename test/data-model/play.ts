@@ -7,6 +7,7 @@ import type { Finished } from '../real/command.ts'
 import type { Host } from '../real/hosts/host.ts'
 import type { Cluster } from './cluster.ts'
 import { composeFile, folderOf, type Mount, type Spec } from './compose.ts'
+import { checkLibraries } from './libraries.ts'
 import { type Contents, either, Model, type Possible, type Project } from './model.ts'
 import { onHost } from './observe.ts'
 import { judgeOutput, judgeRefusal, RULES, type Rule, type Violation } from './oracle.ts'
@@ -179,6 +180,7 @@ export class Play {
     for (const project of excused) project.mustRun = true
     this.#before = new Map([...this.model.stores.values()].map(({ id, possible }) => [id, possible]))
     await this.watch.write(look, writers)
+    await checkLibraries(this)
     for (const { id, possible } of this.model.stores.values()) this.allowAtStart(id, possible)
     return look
   }

@@ -49,6 +49,10 @@ export const LEVEL = {
   projectAddresses: 7,
   /** It forwards the ports of projects from the floating addresses. An older host would leave them closed. */
   forwardedPorts: 7,
+  /** It keeps items out of a pool, and takes external volumes in. An older host would start such a volume empty. */
+  poolContents: 7,
+  /** It passes the TLS of a domain through. An older host would send plain HTTP to that port. */
+  passedTls: 7,
   /** It applies `x-constellation.deploy`. An older agent would not apply that key to a later deploy or to a followed revision. */
   declaredSettings: 7,
   /** It learns that the other of two hosts has taken the cluster over. An older node would go on leading with its own log. */

@@ -52,7 +52,10 @@ export interface SavedSplit {
 
 /** It holds secrets. */
 export interface BackupManifest
-  extends Pick<Project, 'placement' | 'healthyWithinMs' | 'folders' | 'forward' | 'forwardsByDefault'>,
+  extends Pick<
+      Project,
+      'placement' | 'healthyWithinMs' | 'folders' | 'excluded' | 'forward' | 'forwardsByDefault'
+    >,
     Pick<BackupPolicy, 'dumps' | 'excludes'> {
   readonly format: typeof MANIFEST_FORMAT
   /** The host that had the data. */

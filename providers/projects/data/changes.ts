@@ -42,7 +42,8 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
   const dropped = had.filter((old) => !after.data.some((item) => continues(old, item)))
   // Whoever stops calling data disposable wants to keep them. An unnamed volume has no name by which a new key could do that.
   const declared = before.data.filter(
-    ({ key, scope }) => scope === 'shared' || (scope === 'disposable' && serviceOf(key) === ''),
+    ({ key, scope }) =>
+      scope === 'shared' || scope === 'excluded' || (scope === 'disposable' && serviceOf(key) === ''),
   )
   const entering = after.data.filter(
     (item) => item.scope === 'local' && !before.data.some((old) => continues(old, item)),
@@ -103,7 +104,7 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
         `${itemText(old.key)} is now disposable, so it begins empty in each new container`,
         'nothing to do if that is meant',
       )
-    else if (item.scope !== 'local')
+    else if (item.scope !== 'local' && item.scope !== 'excluded')
       note(
         `${itemText(old.key)} is now ${item.scope}, but nothing copies its data to other hosts`,
         'copy what they need yourself',

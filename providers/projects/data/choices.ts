@@ -50,6 +50,8 @@ export async function choicesOf(
       return { ...choose(first ?? { ...item, key: origin.key }), item }
     }
     if (item.key.startsWith('path:') || item.volume?.isExternal) return { item, place, ifMissing: 'refuse' }
+    if (origin.kind === 'declared' && origin.item.scope === 'excluded')
+      return { ...choose(origin.item), item }
     return item.volume?.hasDriver
       ? { item, place, ifMissing: 'leave' }
       : { item, place, ifMissing: 'create', isInUse: true }
@@ -82,6 +84,6 @@ async function placeOf(
   known: HostHistory,
   signal: AbortSignal,
 ): Promise<DataPlace | undefined> {
-  if (item.key.startsWith('folder:')) return known.choose(item).place
+  if (item.key.startsWith('folder:') || item.scope === 'excluded') return known.choose(item).place
   return declaredPlace(known.host, known.project, item, known, signal)
 }

@@ -3,9 +3,10 @@ import type { Version } from '../model/version.ts'
 import type { DataHost } from './data-host.ts'
 import { placeText, usualPlace } from './places.ts'
 import { demandMounted, demandPresent } from './presence.ts'
+import { excludedChoice } from './standby/excluded.ts'
 
 /**
- * Checks what a project needs on a host besides the local data that it brings along: devices, shared paths and external volumes.
+ * Checks what a project needs on a host besides the local data that it brings along: devices, shared paths, excluded items and external volumes.
  * Returns what is missing; null if nothing is. It creates nothing.
  * @throws ProjectError `PRJ_NO_DATA` with the words in which a start would refuse a shared path; DockerError
  */
@@ -20,6 +21,13 @@ export async function whatHostLacks(
   const device = devices.find((path) => !existing.has(path))
   if (device !== undefined) return `the device ${JSON.stringify(device)} is missing`
   for (const item of shape.data.filter(({ scope }) => scope !== 'local')) {
+    if (item.scope === 'excluded') {
+      const marks = await host.marks.read(project.name, signal)
+      const { place, ifMissing } = excludedChoice(host, project, item, marks)
+      if ('path' in place) demandMounted(host, project.name, place.path, marks)
+      if (ifMissing === 'refuse') await demandPresent(host, project, item, place, marks, signal)
+      continue
+    }
     const place = usualPlace(project.name, item, host.dataDir(), null)
     if (item.volume?.isExternal && !(await host.storage.has(place, signal)))
       return `${placeText(place)} is missing; create it there`

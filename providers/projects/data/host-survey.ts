@@ -8,8 +8,7 @@ import type { DataItem, ProjectShape } from '../model/version.ts'
 import { isSystemPath, tidy } from '../spec/mounts.ts'
 import type { DataHost } from './data-host.ts'
 import { mountPoints } from './file-systems.ts'
-import { usedPlace } from './local-data.ts'
-import { leftMarkOf, wasUsed } from './marks.ts'
+import { leftMarkOf, usedPlace, wasUsed } from './marks.ts'
 import { aliasesOf } from './names/aliases.ts'
 import { isSetAside } from './names/departure.ts'
 import { holds, nestedPlace, shortHash, usualPlace, withoutEnd } from './places.ts'
@@ -143,6 +142,7 @@ export async function surveyHost(
       .map(([, place]) => place)
       .filter((place) => !taken.some((each) => holds(each, place))),
     containers: plain.length,
+    ...(marks.used?.excluded && { excluded: Object.keys(marks.used.excluded) }),
     ...(replacedPools.length > 0 && { replacedPools }),
     running: plain.filter(({ State }) => State === 'running').length,
   }

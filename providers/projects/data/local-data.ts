@@ -15,7 +15,7 @@ import { recordedApart } from './declared.ts'
 import { mountPointOf, mountPoints, syncDisksSoon } from './file-systems.ts'
 import { whatHostLacks } from './fitness.ts'
 import { itemsOf } from './items.ts'
-import { leftMarkOf, type ProjectMarks, usedMark, wasUsed } from './marks.ts'
+import { leftMarkOf, type ProjectMarks, usedMark, usedPlace, wasUsed } from './marks.ts'
 import { unblock } from './names/arrival.ts'
 import { isSetAside, leaving, vacateLeft } from './names/departure.ts'
 import { clearForEmptyStart, nameForNewItem } from './names/empty-start.ts'
@@ -28,6 +28,7 @@ import { removeData } from './removal.ts'
 import type { Borrowing, RunnerData, WriterReplacement } from './runner-data.ts'
 import { homeOf, settle } from './settle.ts'
 import type { CarriedItem } from './standby/carrying.ts'
+import { excludedChoice, excludedRoles } from './standby/excluded.ts'
 import { requireLentData } from './standby/lending.ts'
 import type { Standbys } from './standby/standbys.ts'
 import { tarOf } from './tar.ts'
@@ -234,6 +235,7 @@ export class LocalData implements RunnerData {
 
   #choose(project: Project, item: DataItem, home: Home | undefined, marks: ProjectMarks): Choice {
     const { key, scope, volume } = item
+    if (scope === 'excluded') return excludedChoice(this.#host, project, item, marks)
     const usual = (suffix: string | null) => usualPlace(project.name, item, this.#host.dataDir(), suffix)
     const recorded = home?.places[key]
     if (recorded !== undefined && scope === 'local') return { item, place: recorded, ifMissing: 'refuse' }
@@ -292,9 +294,11 @@ export class LocalData implements RunnerData {
     // Local volumes are noted too, because the restore of an earlier version can make them disposable.
     const disposable = items.filter((item) => recordedApart({ ...item, scope: 'disposable' }, history))
     const continued = [...new Set([...(before.used?.continued ?? []), ...disposable.map(({ key }) => key)])]
+    const excluded = await excludedRoles(this.#host, project, { items, places, marks: before }, signal)
     const used = {
       ...usedMark(project, before.used, Object.fromEntries(kept), items),
       ...(continued.length > 0 && { continued }),
+      ...((before.used?.excluded || Object.keys(excluded).length > 0) && { excluded }),
     }
     if (kept.length > 0 && !isDeepStrictEqual(used, before.used))
       await marks.write(project.name, 'used', used, signal).then(syncDisksSoon)
@@ -347,11 +351,4 @@ export class LocalData implements RunnerData {
       `the data are on ${hosts}, not on ${node}. "constellation projects move ${name}" brings them along`,
     )
   }
-}
-
-/** Where this host has last had an item, unless those data are outdated or the file now names another volume. */
-export function usedPlace({ key, volume }: DataItem, { used, left }: ProjectMarks): DataPlace | undefined {
-  const place = used?.places[key]
-  const isSame = (used?.names[key] ?? null) === (volume?.name ?? null)
-  return place !== undefined && isSame && !leftMarkOf(left, place)?.isFinal ? place : undefined
 }

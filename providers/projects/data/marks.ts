@@ -6,10 +6,14 @@ import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { PathSwap } from '../../restic/repository.ts'
 import type { DataPlace, Project } from '../model/project.ts'
+import { without } from '../model/record.ts'
 import type { DataItem } from '../model/version.ts'
 import { type DataLocations, holds } from './places.ts'
 import { isMissingPath, type Storage, TOP } from './storage.ts'
 import { entriesOf, TYPES, tarOf } from './tar.ts'
+
+/** What a host has of an excluded item. A `stand-in` was empty when the project first ran on it, and `own-files` was not. */
+export type ExcludedRole = 'original' | 'stand-in' | 'own-files'
 
 /** The places that a project has used on this host. With it a deploy after `remove` finds them. */
 export interface UsedMark {
@@ -20,10 +24,12 @@ export interface UsedMark {
   readonly versionAt: string
   /** The names that the files gave to volumes, by key. */
   readonly names: Readonly<Record<string, string>>
-  /** The keys of external and shared items, which are never deleted. */
+  /** The keys of external, shared and excluded items, which are never deleted. */
   readonly foreign: readonly string[]
   /** The keys of volumes that have another name than Compose would give them, and keep their data while they are disposable. */
   readonly continued?: readonly string[]
+  /** The items that are excluded from the standby, by key. */
+  readonly excluded?: Readonly<Record<string, ExcludedRole>>
   /** The user's folders that `remove --volumes` has left. They tie no new deploy to this host, but they are listed, and a restore replaces them. */
   readonly spared?: DataLocations
 }
@@ -325,6 +331,20 @@ export function wasUsed(place: DataPlace, { used, left }: ProjectMarks): boolean
   )
 }
 
+/** Where this host has last had an item, unless those data are outdated or the file now names another volume. */
+export function usedPlace({ key, volume }: DataItem, { used, left }: ProjectMarks): DataPlace | undefined {
+  const place = used?.places[key]
+  const isSame = (used?.names[key] ?? null) === (volume?.name ?? null)
+  return place !== undefined && isSame && !leftMarkOf(left, place)?.isFinal ? place : undefined
+}
+
+/** Tells whether a place overlaps one at which this host keeps an item that is excluded from the standby. */
+export function isExcludedPlace(place: DataPlace, { used }: ProjectMarks): boolean {
+  return Object.entries(used?.places ?? {}).some(
+    ([key, each]) => used?.excluded?.[key] !== undefined && (holds(each, place) || holds(place, each)),
+  )
+}
+
 /** Returns the places of a mark, with those that a removal has spared and that no later data have succeeded. */
 export function placesOfMark(used: UsedMark | null): DataLocations {
   return { ...used?.spared, ...used?.places }
@@ -342,7 +362,7 @@ export function usedMark(
   for (const { key, scope, volume } of items.filter((item) => item.key in places)) {
     if (volume?.name) names[key] = volume.name
     else delete names[key]
-    if (scope === 'shared' || volume?.isExternal) foreign.add(key)
+    if (scope === 'shared' || scope === 'excluded' || volume?.isExternal) foreign.add(key)
     else foreign.delete(key)
   }
   const all = { ...before?.places, ...places }
@@ -359,7 +379,9 @@ export function usedMark(
 
 /** As `usedMark` after a move or a restore. Data that come back get the names that they had, so the places do not show that they are new. */
 export function arrivedMark(...given: Parameters<typeof usedMark>): UsedMark {
-  return { ...usedMark(...given), at: new Date().toISOString() }
+  const [, before, places] = given
+  const excluded = before?.excluded && { excluded: without(before.excluded, ...Object.keys(places)) }
+  return { ...usedMark(...given), ...excluded, at: new Date().toISOString() }
 }
 
 /** Tells a record from a later one of the same name, which a restore may have undone. */

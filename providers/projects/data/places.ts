@@ -34,6 +34,11 @@ export function usualPlace(
   return { volume: [project, name, ...(word === null ? [] : [word])].join('_') }
 }
 
+/** Returns what other hosts mount for an excluded item. They avoid a driver, whose device may exist only on the host of the original. */
+export function standInPlace(project: string, item: DataItem, dataDir: string): DataPlace {
+  return usualPlace(project, item, dataDir, item.volume?.hasDriver ? 'excluded' : null)
+}
+
 /** The label of the volumes that the agent has created. Its value is the name of the project. */
 export const CREATED_LABEL = 'io.constellation.created-for'
 

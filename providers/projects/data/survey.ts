@@ -32,6 +32,8 @@ export interface HostSurvey {
   readonly lacking: readonly string[]
   /** Those of `lacking` that no mark and no container of the project names. A host of 0.2.0 does not tell. */
   readonly neverUsed?: readonly string[]
+  /** The keys of the items that were excluded from its standby. */
+  readonly excluded?: readonly string[]
   readonly pools?: readonly FoundPool[]
   /** The pools, on any host, whose data a restore has replaced. */
   readonly replacedPools?: readonly string[]
@@ -55,6 +57,8 @@ export interface DataSurvey {
   readonly neverUsed: readonly string[]
   /** The pool with the newest data, if the project had a standby. `homes` lists only data outside of pools. */
   readonly pool?: FoundPool
+  /** The keys of the items that were excluded from that pool. Absent if there is none. */
+  readonly excluded?: readonly string[]
   /** The hosts that did not answer, and so may have data. */
   readonly silent: readonly string[]
 }
@@ -75,8 +79,10 @@ export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: reado
     hosts.flatMap(({ pools = [] }) => pools).filter(({ pool }) => !replaced.includes(pool)),
   )
   const withNewFolders = hosts.flatMap(({ node, hasOnlyNewFolders }) => (hasOnlyNewFolders ? node : []))
+  const excluded = hosts.flatMap((host) => host.excluded ?? []).filter((key) => pool && !(key in pool.places))
   return {
     ...(pool && { pool }),
+    ...(excluded.length > 0 && { excluded }),
     ...(withNewFolders.length > 0 && { withNewFolders }),
     homes: (certain.length > 0 || pool ? certain : withData).map(({ node, places }) => ({ node, places })),
     plain: hosts.flatMap(({ node, containers, running }) =>

@@ -1,4 +1,6 @@
 import { lasting } from '../../../runtime/words.ts'
+import { itemText } from '../model/data-keys.ts'
+import { excludedOf } from '../model/pool-contents.ts'
 import { isPooled } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { LAG_MS } from '../model/standby.ts'
@@ -48,6 +50,22 @@ export function lossForGood(record: Project, lost: ReadonlySet<string>, present:
     seconds: remains === 'nothing' ? null : secondsOf(ms),
     text: `if ${node} never returns, it loses ${lacks}`,
   }
+}
+
+/** Adds the excluded items on the lost hosts to a loss, since neither the standby nor a backup has them. */
+export function withExcludedLoss(
+  loss: DataLoss | null,
+  record: Project,
+  lost: ReadonlySet<string>,
+): DataLoss | null {
+  const text = excludedOf(record)
+    .filter(({ node }) => lost.has(node))
+    .map(({ key, node }) => `if ${node} never returns, it loses ${itemText(key)}, which backups omit`)
+    .join('; ')
+  if (text === '') return loss
+  return loss === null
+    ? { when: 'host-never-returns', remains: 'nothing', seconds: null, text }
+    : { ...loss, text: `${loss.text}; ${text}` }
 }
 
 function newestCopyOf(

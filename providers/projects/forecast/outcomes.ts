@@ -1,5 +1,6 @@
 import { abridged } from '../../../runtime/text.ts'
 import { addressOf } from '../model/groups.ts'
+import { lackedOn } from '../model/pool-contents.ts'
 import { dataHolderOf } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { copiesOf, liveVersions } from '../model/record.ts'
@@ -8,7 +9,7 @@ import { neededBy } from '../schedule/dependencies.ts'
 import { summaryOf } from '../schedule/summary.ts'
 import type { GroupForecast } from './answers.ts'
 import { type Reason, reasonFor } from './causes.ts'
-import { lossByTakeover, lossForGood } from './data-loss.ts'
+import { lossByTakeover, lossForGood, withExcludedLoss } from './data-loss.ts'
 import type { DryRun } from './dry-run.ts'
 import type { Present } from './present.ts'
 import { backupRemedy, remediesFor } from './remedies.ts'
@@ -31,12 +32,13 @@ export function groupForecastOf(record: Project, comparison: Comparison): GroupF
   const { present, run, doubts } = comparison
   const [before, after] = [runningHostsOf(record, present.cluster), run.hostsOf(record)]
   const { outcome, text, cause = null } = verdictOn(record, before, after, comparison)
-  const data = isTakenOver(record, run)
+  const ofPool = isTakenOver(record, run)
     ? lossByTakeover(record, present)
     : lossForGood(run.latest(record), run.outage.lost, present)
+  const data = withExcludedLoss(ofPool, record, run.outage.lost)
   const remedies = [
     ...(outcome === 'down' && cause !== null ? remediesFor(run.latest(record), cause, run) : []),
-    ...(data?.remains === 'nothing' ? [backupRemedy(record, run)] : []),
+    ...(ofPool?.remains === 'nothing' ? [backupRemedy(record, run)] : []),
   ]
   return {
     name: addressOf(record),
@@ -93,11 +95,12 @@ function verdictOn(
       cause: 'no-quorum',
       text: `its containers run on ${listed(after)}, but no host has its address ${address} without a quorum`,
     })
+  const lacked = lackedOn(record, after[0] ?? null)
   const along = address === undefined ? '' : `, with the address ${address}`
   if (isTakenOver(record, run))
     return {
       outcome: 'takeover',
-      text: `its standby ${after[0]} takes over from ${dataHolderOf(record)}${along}`,
+      text: `its standby ${after[0]} takes over from ${dataHolderOf(record)}${along}${lacked ? `, without ${lacked}` : ''}`,
     }
   if (after.length < expected) {
     const { cause, text } = reasonFor(record, run, present)

@@ -1,8 +1,9 @@
 import { backupAdvice } from '../backups/advice.ts'
-import { splitKey } from '../model/data-keys.ts'
+import { selectorOf } from '../model/data-keys.ts'
 import { ProjectError } from '../model/errors.ts'
 import { groupsOf, projectOf, splitOf } from '../model/groups.ts'
 import { modeOf } from '../model/mode.ts'
+import { needsInclude } from '../model/pool-contents.ts'
 import { dataHolderOf } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { liveVersions } from '../model/record.ts'
@@ -10,6 +11,7 @@ import type { Cluster } from '../schedule/cluster.ts'
 import { candidates } from '../schedule/eligibility.ts'
 import { deployCommandOf } from '../schedule/following.ts'
 import { standbyCandidates } from '../schedule/standby/choosing.ts'
+import { reasonsToExclude } from '../schedule/standby/poolable.ts'
 import { withStandbyOrder } from '../schedule/standby/wish.ts'
 import { adviceForFile } from '../spec/settings/advice.ts'
 import type { Cause, Remedy } from './answers.ts'
@@ -81,9 +83,10 @@ function standbyRemedy(record: Project, { cluster, outage }: DryRun): Remedy {
   const [allowed] = standbyCandidates(record, dataHolderOf(record), cluster)
   const host = allowed ?? standbyCandidates(anywhere, dataHolderOf(record), cluster)[0]
   if (host === undefined) return ADD_HOST
-  const includes = (liveVersions(record).at(-1)?.shape.data ?? []).flatMap(({ key, scope }) =>
-    scope === 'local' && key.startsWith('path:') ? splitKey(key).rest : [],
-  )
+  const shape = liveVersions(record).at(-1)?.shape
+  const outside = shape?.data.filter(needsInclude) ?? []
+  const includes = outside.map(({ key }) => selectorOf(key))
+  const ofHost = shape && record.standby === undefined ? reasonsToExclude(outside, shape) : new Map()
   try {
     withStandbyOrder(anywhere, { id: 'forecast', on: host, includes }, cluster)
   } catch (error) {
@@ -96,7 +99,10 @@ function standbyRemedy(record: Project, { cluster, outage }: DryRun): Remedy {
     ...(allowed === undefined ? ['--on', forGroup(record, 'any')] : []),
     ...(on === 'any' ? ['--standby'] : ['--standby-on', on]),
     ...(record.standby?.takeover === 'manual' ? ['--takeover', 'auto'] : []),
-    ...includes.flatMap((path) => ['--standby-include', path]),
+    ...outside.flatMap(({ key }) => [
+      ofHost.has(key) ? '--standby-exclude' : '--standby-include',
+      selectorOf(key),
+    ]),
   ]
   return byDeploy('keep a copy of its data on a host that takes over', record, flags, cluster)
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../model/errors.ts'
 import { dataOfGroup, groupsOf, groupWith, projectOf } from '../model/groups.ts'
+import { withExclusions } from '../model/pool-contents.ts'
 import type { Project } from '../model/project.ts'
 import { isRemoved, versionOf } from '../model/record.ts'
 import type { GroupData } from '../model/split.ts'
@@ -13,7 +14,7 @@ import { begun, superseded } from '../schedule/deploy.ts'
 import { requireLentKept, requireNoBorrower } from '../schedule/lenders.ts'
 import { refused } from '../schedule/placement-change.ts'
 import { isExpendable, isRegrouping, whyMayRunTwice } from '../schedule/regrouping.ts'
-import { requirePoolable } from '../schedule/standby/wish.ts'
+import { requirePoolable } from '../schedule/standby/poolable.ts'
 import { contentOf, ROLLING, withRollout } from '../schedule/versions.ts'
 import { usersOf } from './forming.ts'
 import { withFailureShared } from './rollout.ts'
@@ -127,7 +128,7 @@ export function rolledBackTogether(next: Project, cluster: Cluster): readonly Pr
       const content = own ? contentOf(own) : { bundle, shape: emptyShapeOf(project, shape), images: {} }
       const rolling = withRollout(
         superseded(record, by, cluster),
-        { ...content, secrets, by, cause },
+        { ...content, shape: withExclusions(content.shape, record.excluded), secrets, by, cause },
         ROLLING,
         cluster,
       )

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { fieldsOf } from '../../../runtime/json.ts'
+import { selects } from '../model/data-keys.ts'
 import { isSplit, splitOf } from '../model/groups.ts'
 import type { Placement, Project } from '../model/project.ts'
 import { liveVersions, without } from '../model/record.ts'
@@ -115,17 +116,17 @@ export function flagsOfGroups(
     ({ group, hasOneCopy }) => hasOneCopy && group.shape.services.some(({ isJob }) => !isJob),
   )
   const takers = fit.length > 0 ? fit : [...likely, ...drafts].slice(0, 1)
-  const mounts = ({ shape }: PlannedGroup, path: string): boolean =>
-    shape.data.some(({ key }) => key === `path:${path}`)
+  const mounts = ({ shape }: PlannedGroup, selector: string): boolean =>
+    shape.data.some((item) => selects(selector, item))
   return new Map(
     drafts.map((draft) => {
       const { group, placement, standby } = draft
-      const includes = general.standby.includes?.filter(
-        (path) => mounts(group, path) || !takers.some((each) => mounts(each.group, path)),
+      const [includes, excludes] = [general.standby.includes, general.standby.excludes].map((selectors) =>
+        selectors?.filter((one) => mounts(group, one) || !takers.some((each) => mounts(each.group, one))),
       )
       const given =
         takers.includes(draft) && standby !== false
-          ? { ...general.standby, ...(includes && { includes }) }
+          ? { ...general.standby, ...(includes && { includes }), ...(excludes && { excludes }) }
           : {}
       const own =
         typeof standby === 'string'

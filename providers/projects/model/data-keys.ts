@@ -1,3 +1,5 @@
+import type { DataItem } from './version.ts'
+
 /** The parts of the key of a data item. */
 export function splitKey(key: string): { readonly kind: string; readonly rest: string } {
   const colon = key.indexOf(':')
@@ -27,4 +29,17 @@ export function isGeneratedName(name: string): boolean {
 /** Returns the name of a volume or a path for users. The first 12 digits of a generated name are enough to find the volume. */
 export function shortName(name: string): string {
   return isGeneratedName(name) ? `${name.slice(0, 12)}…` : name
+}
+
+/** Returns a data item as the options of `deploy` name it: `/PATH`, `./FOLDER`, or the key of a volume. */
+export function selectorOf(key: string): string {
+  const { kind, rest } = splitKey(key)
+  return kind === 'folder' && rest !== '.' ? `./${rest}` : rest
+}
+
+/** Tells whether a value of `--standby-include` or `--standby-exclude` names an item, or a folder above it. */
+export function selects(selector: string, { key, volume }: Pick<DataItem, 'key' | 'volume'>): boolean {
+  const own = selectorOf(key)
+  if (key.startsWith('volume:')) return selector === own || selector === volume?.name
+  return !key.startsWith('anonymous:') && selector.length <= own.length && areOverlapping(selector, own)
 }

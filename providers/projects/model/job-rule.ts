@@ -41,7 +41,7 @@ export function whyInEveryCopy({ name, jobRule }: ServiceShape, facts: CopyFacts
   // Data that a user has accepted with `move --empty` or `--existing` may never have seen the job.
   const mayLackWork = hasDataPerCopy || homes.some(({ acceptedAt, restoredBy }) => acceptedAt && !restoredBy)
   const isOfCopy = ({ scope }: DataItem): boolean =>
-    scope === 'disposable' || (scope === 'local' && mayLackWork)
+    scope === 'disposable' || scope === 'excluded' || (scope === 'local' && mayLackWork)
   const mounted = shape.data.filter(({ services }) => services.includes(name))
   const sharer = shape.data
     .filter((item) => mounted.some((own) => own === item || (jobRule && areSame(own, item))))

@@ -60,6 +60,17 @@ export interface SharedItem {
   readonly lent?: { readonly acceptedAt: string | null }
 }
 
+/** A data item that `--standby-exclude` keeps out of the pool. Any other host mounts a folder or volume of its own in its place. */
+export interface ExcludedItem {
+  readonly key: string
+  /** The host that has its files. */
+  readonly node: string
+  /** Where that host has them; absent if the item did not exist at the deploy. */
+  readonly place?: DataPlace
+  /** An empty folder cannot stand in for a file, so every host must have its own. */
+  readonly isFile?: true
+}
+
 /** What one host is to do for a project. A host without an assignment removes its containers, and keeps its data. */
 export interface Assignment {
   readonly node: string
@@ -144,7 +155,7 @@ export interface Rollout {
   readonly resumes?: true
   /** The new version is the first with local data, or the first without. Known once the hosts have prepared. */
   readonly homes?: 'added' | 'released'
-  /** Of a first deploy: the absolute paths that its plan has found missing and never used, which these hosts create. */
+  /** The absolute paths and external volumes that the plan has found missing and never used, which these hosts create. */
   readonly creates?: readonly { readonly node: string; readonly key: string }[]
   /** The placement to restore if the rollout fails. */
   readonly placementBefore?: Placement
@@ -336,6 +347,8 @@ export interface Project {
   /** Decides between projects that want the same port (`ports/claims.ts`). */
   readonly portClaims?: readonly PortClaim[]
   readonly standby?: Standby
+  /** An entry lasts as long as the pool, even if no service mounts the item, so that no rollback or restore takes the item in. */
+  readonly excluded?: readonly ExcludedItem[]
   /** The pools of a removed project of this name, whose data the restore of a backup replaces. */
   readonly replacedPools?: readonly string[]
   /** Of `removed-with-data`: the places that the user has confirmed, by their ids in the account. Absent means all of its own. */

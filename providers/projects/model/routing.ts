@@ -18,6 +18,8 @@ export interface DomainRoute extends ServicePort {
   readonly isPortChosen?: true
   /** The load balancer of the service's own labels, which the route shares; "" if the labels only imply one. */
   readonly balancer?: string
+  /** The port speaks TLS, so Traefik passes its connections through by their server name. */
+  readonly passesTls?: true
 }
 
 /** The domains of a version. Each group of a split project has them all. */

@@ -54,7 +54,7 @@ export interface Standby {
   /** False after `--no-standby`, until the data have left the pool. */
   readonly isWanted: boolean
   readonly takeover: 'auto' | 'manual'
-  /** The absolute binds that the user has asked to take into the pool. */
+  /** The absolute binds, and the keys of the external volumes, that the user has asked to take into the pool. */
   readonly includes: readonly string[]
   /** The standby's host; null if no host can be that. */
   readonly node: string | null

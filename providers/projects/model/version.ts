@@ -34,6 +34,8 @@ export interface Bundle {
   /** The variables of the caller's environment that the files use. They take precedence over `.env`. */
   readonly variables: Readonly<Record<string, string>>
   readonly logins: readonly RegistryLogin[]
+  /** The read-only relative folders that are data, because the user has excluded them from a standby. */
+  readonly unshipped?: readonly string[]
 }
 
 /** What a project that follows a source keeps of the caller's environment. It is stored sealed, too. */
@@ -46,8 +48,11 @@ export interface DataItem {
    * `anonymous:SERVICE:/TARGET`, also for a `VOLUME` of an image.
    */
   readonly key: string
-  /** `local` ties the project to its host. `shared`: all hosts see the same. `disposable`: it may begin empty. */
-  readonly scope: 'local' | 'shared' | 'disposable'
+  /**
+   * `local` ties the project to its host. `shared`: all hosts see the same. `disposable`: it may begin empty. `excluded`: it stays on
+   * one host, and the project runs without it on the others (`ExcludedItem`).
+   */
+  readonly scope: 'local' | 'shared' | 'disposable' | 'excluded'
   /** The services that mount it. */
   readonly services: readonly string[]
   /** For a named volume: what the file says about it. `name` is null unless the file chooses the engine's name. */

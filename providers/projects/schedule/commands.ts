@@ -1,3 +1,4 @@
+import { isPooled } from '../model/pooled.ts'
 import type { Assignment, Placement, Project } from '../model/project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../model/record.ts'
 import { assign, reissued } from './assigning.ts'
@@ -7,7 +8,7 @@ import { whyNotWithData } from './homes.ts'
 import { abortOperation } from './operations/advance.ts'
 import { changedPlacement, refused, requireKnownHosts } from './placement-change.ts'
 import { endAbortedRollout, INTERRUPTED } from './rollout.ts'
-import { requirePoolable } from './standby/wish.ts'
+import { requirePoolable } from './standby/poolable.ts'
 import { secretChanged } from './versions.ts'
 import { endMove } from './way-back.ts'
 
@@ -99,6 +100,17 @@ export interface DataDeletion {
   readonly nodes: readonly string[]
 }
 
+/** Compose never deletes an external volume, and the pool has its only current data. */
+function requireNoExternalVolume(project: Project): void {
+  if (!isPooled(project) || project.current === null) return
+  const volume = project.standby.includes.find((each) => project.homes[0]?.places[`volume:${each}`])
+  if (volume !== undefined)
+    throw refused(
+      `the external volume ${JSON.stringify(volume)} is in the pool, and --volumes would delete it`,
+      'first deploy with --no-standby, which gives the volume its data back, or leave out --volumes',
+    )
+}
+
 /** Marks a project for removal, and its data too if `withData` is set. The scheduler deletes the record once all hosts have confirmed. */
 export function removed(
   project: Project,
@@ -109,6 +121,7 @@ export function removed(
   // A plain removal ends a release that cannot go on. The record no longer knows where the data are, so it must not delete any.
   if (withData && project.release) throw busyWith('release', project)
   if (project.wanted === wanted && project.release === undefined) return project
+  if (withData) requireNoExternalVolume(project)
   const { move } = project
   const idle = interrupted(
     without(project, 'follows', 'autoUpdate', 'deletes', 'release'),

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { ProjectError } from '../model/errors.ts'
 import { HEALTHY_WITHIN_MS } from '../model/health-limit.ts'
 import { modeOf } from '../model/mode.ts'
+import { withExclusions } from '../model/pool-contents.ts'
 import type { Home, Placement, Project, Strategy } from '../model/project.ts'
 import { isRemoved, versionOf, without } from '../model/record.ts'
 import { FOR_NEWER, GIVEN_UP } from '../model/wording.ts'
@@ -19,7 +20,8 @@ import {
   withPlacement,
 } from './placement-change.ts'
 import { abortRollout } from './rollout.ts'
-import { requirePoolable, type StandbyOrder, withStandbyOrder } from './standby/wish.ts'
+import { requirePoolable } from './standby/poolable.ts'
+import { type StandbyOrder, withStandbyOrder } from './standby/wish.ts'
 import {
   contentOf,
   isSameContent,
@@ -134,7 +136,11 @@ export function rolledBack(
       `run \`constellation secrets set ${missing}\``,
     )
   requireLentKept(project, version.shape, cluster)
-  const content = { ...contentOf(version), secrets: presentSecrets(version, cluster) }
+  const content = {
+    ...contentOf(version),
+    shape: withExclusions(version.shape, project.excluded),
+    secrets: presentSecrets(version, cluster),
+  }
   const cause = `rollback to ${version.number}`
   const next = withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster)
   requirePoolable(next)

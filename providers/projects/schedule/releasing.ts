@@ -11,6 +11,7 @@ import { removed } from './commands.ts'
 import { whyDown } from './eligibility.ts'
 import { requireNoBorrower } from './lenders.ts'
 import { refused } from './placement-change.ts'
+import { requireAtHolder } from './standby/contents.ts'
 import { withPoolMove } from './standby/switching.ts'
 
 /* The command release, and the scheduler's part in it. `model/release.ts` describes the steps. */
@@ -23,6 +24,7 @@ import { withPoolMove } from './standby/switching.ts'
  */
 export function hostOfRelease(groups: readonly Project[], preferred: string, cluster: Cluster): string {
   for (const record of groups) requireReleasable(record, groups.length > 1, cluster)
+  for (const record of groups) requireAtHolder(record, cluster)
   const [main] = groups as readonly [Project]
   const { name, folders = {} } = main
   const withData = groups.filter(({ homes }) => homes.length > 0)

@@ -104,7 +104,7 @@ async function meaningOf(
   for (const error of loaded.errors) refuse(error, remarks)
   checkKeys(loaded, remarks)
   const volumes = volumesOf(loaded, remarks)
-  const folders = dataFolders(volumes, (path) => shipped.isFile(path))
+  const folders = dataFolders(volumes, (path) => shipped.isFile(path), bundle.unshipped)
   const { secrets, files } = secretsOf(loaded, remarks)
   checkShipped(shipped, { volumes, folders, files }, remarks)
   const { mounted, others } = mountedSources(loaded, volumes, remarks)

@@ -11,7 +11,8 @@ export const BOUNDS = {
 } as const
 
 /** What to do about files that are too many or too large. */
-export const SHIP_LESS = 'put large files into an image, or on the hosts and bind them by an absolute path'
+export const SHIP_LESS =
+  'put large files into an image, or on the hosts and bind them by an absolute path; with a standby, --standby-exclude ./FOLDER leaves a folder on its host'
 
 const PATH_BYTES_MAX = 1024
 const NAME_BYTES_MAX = 255

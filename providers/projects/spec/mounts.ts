@@ -42,6 +42,9 @@ const SYSTEM_PATHS = new Set([
   ...['/etc/localtime', '/etc/timezone', '/etc/machine-id', '/etc/os-release', '/etc/hostname', '/etc/hosts'],
   ...['/etc/resolv.conf', '/etc/passwd', '/etc/group', '/var/log/syslog', '/var/log/auth.log'],
 ])
+/** The host's own programs and users write to these. */
+const HOST_FOLDERS =
+  /^\/(root|mnt|media|home(\/[^/]+)?|var(\/(lib|cache|spool|tmp))?|(tmp|var\/log|var\/lib\/docker)\/.*)$/
 /** Desktops mount disks here. */
 const DISKS = /^(\/var)?\/run\/(media|mount)(\/|$)/
 
@@ -49,6 +52,11 @@ const DISKS = /^(\/var)?\/run\/(media|mount)(\/|$)/
 export function isSystemPath(path: string): boolean {
   if (/\.sock(et)?$/.test(path) || SYSTEM_PATHS.has(path)) return true
   return !DISKS.test(path) && SYSTEM_TREES.some((tree) => pathBelow(tree, path) !== null)
+}
+
+/** Tells whether a bind that counts as data rather belongs to its host, so that no advice may put it into a pool. */
+export function belongsToHost(path: string, isReadOnly: boolean): boolean {
+  return HOST_FOLDERS.test(path) || (isReadOnly && /^\/(etc|usr|var\/lib)\//.test(path))
 }
 
 /** Tells what a mount in the output of `docker compose config` is, for files in which `analyse` has refused nothing. */

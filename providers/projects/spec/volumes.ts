@@ -40,10 +40,12 @@ export function isRelative({ type, source }: Volume): boolean {
 /**
  * The relative folders that are data, none within another: those bound writable, and those whose readers would miss what is written
  * below them.
+ * @param unshipped read-only folders that are data nevertheless
  */
 export function dataFolders(
   volumes: readonly Volume[],
   isFile: (path: string) => boolean,
+  unshipped: readonly string[] = [],
 ): readonly Volume[] {
   const folders = volumes.filter((volume) => isRelative(volume) && !isFile(volume.source))
   const written = folders.filter(({ isReadOnly }) => !isReadOnly)
@@ -57,6 +59,7 @@ export function dataFolders(
   }
   const data = [
     ...written,
+    ...folders.filter(({ source }) => unshipped.includes(source)),
     ...folders.filter((outer) => outer.isReadOnly && written.some((each) => misses(outer, each))),
   ]
   const distinct = [...Map.groupBy(data, ({ source }) => source).values()].flatMap((same) => same.slice(0, 1))

@@ -1,7 +1,8 @@
 /* Edits of the Compose file. They take effect with the next deploy. */
 
 import { mkdirSync } from 'node:fs'
-import { folderOf, INNER, type Mount, nameOf, type Service, type Source } from '../compose.ts'
+import { INNER, type Mount, type Name, nameOf, type Service, type Source } from '../compose.ts'
+import { addLibraries } from '../libraries.ts'
 import type { Project } from '../model.ts'
 import { onHost } from '../observe.ts'
 import { type Dice, type ProjectOperation, type Sketch, storesIn, when } from '../operation.ts'
@@ -19,13 +20,16 @@ const KINDS = [
   'folder',
   'adopted',
   'path',
-  'path',
+  'external',
 ]
 const VOLUMES = ['volume', 'named']
 const OWN = [...new Set(KINDS)]
 
 export const EDITS = {
-  /** `add a a1 db volume`. An `adopted` folder and a `path` exist before the deploy, and have a marker. */
+  /**
+   * `add a a1 db volume`. An `adopted` folder, a `path` and an `external` volume exist before the deploy, and have a marker. A
+   * `missing-path`, a `missing-external` and a `library` need a standby, so only written sequences have them.
+   */
   add: {
     isEdit: true,
     weight: ({ mounts, backups }) => when(mounts.size < 7, backups > 0 ? 8 : 3),
@@ -36,7 +40,8 @@ export const EDITS = {
       return edited(sketch, id, service === 'job' ? service : kind, service, kind)
     },
     async run(play, project, id, service, kind) {
-      const isMade = kind === 'adopted' || kind === 'path'
+      if (kind === 'library') return addLibraries(play, project, id)
+      const isMade = kind === 'adopted' || kind === 'path' || kind === 'external'
       if (play.model.stores.has(id) || (isMade && play.cluster.hasFullDisk)) return false
       const source = sourceOf(project, id, kind)
       const store = play.model.addStore(id)
@@ -47,7 +52,9 @@ export const EDITS = {
       const holder = play.cluster.host((await holderOf(play, project, service)) ?? project.desk)
       // Files beside the Compose file of a project that runs elsewhere would only be refused.
       if (kind === 'adopted' && holder.name !== project.desk) return
-      const dir = onHost(holder, 'path' in source ? source.path : `${folderOf(project)}/${id}`)
+      if (source.kind === 'volume') await holder.must(`docker volume create ${source.name}`)
+      const name = nameOf(project, mount) as Name
+      const dir = onHost(holder, 'path' in name ? name.path : `/var/lib/docker/volumes/${name.volume}/_data`)
       mkdirSync(dir, { recursive: true })
       Object.assign(store, { host: holder.name, users: [project.name] })
       await play.watch.writeMarker(store, dir)
@@ -160,7 +167,9 @@ function edited(sketch: Sketch, id: string, kind: string, ...more: string[]): st
 function sourceOf({ name }: Project, id: string, kind: string): Source {
   if (kind === 'anonymous') return { kind }
   if (kind === 'folder' || kind === 'adopted') return { kind: 'folder' }
-  if (kind === 'path') return { kind, path: `/srv/${name}-${id}/${INNER}` }
+  if (kind.endsWith('external'))
+    return { kind: 'volume', key: id, name: `${name}-outer-${id}`, isExternal: true }
+  if (kind.endsWith('path')) return { kind: 'path', path: `/srv/${name}-${id}/${INNER}` }
   return { kind: 'volume', key: id, ...(kind === 'named' && { name: `${name}-own-${id}` }) }
 }
 

@@ -1,6 +1,7 @@
 /* The commands that deploy, move, stop and remove a project. */
 
 import { rmSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { until } from '../../until.ts'
 import { HOST_NAMES, IMAGE_FILES } from '../cluster.ts'
 import { folderOf, hookFile, imageOf, markersDir, PROJECT_LABEL, SERVICE_LABEL } from '../compose.ts'
@@ -175,11 +176,19 @@ async function crashAfterDeploy(play: Play, project: Project): Promise<boolean> 
   return true
 }
 
-export function standbyFlags({ file }: Project, takeover: string): string {
-  const paths = file.mounts.flatMap(({ source }) =>
-    source.kind === 'path' ? ` --standby-include ${source.path}` : [],
-  )
-  return `--standby --takeover ${takeover}${paths.join('')}`
+export function standbyFlags({ file, name }: Project, takeover: string): string {
+  const includes = file.mounts.flatMap(({ source }) => {
+    if (source.kind === 'path') return dirname(source.path)
+    // A volume that is borrowed from another project stays out of the pool.
+    return source.kind === 'volume' && source.isExternal && source.key.startsWith(name.slice(-1))
+      ? source.key
+      : []
+  })
+  return [
+    `--standby --takeover ${takeover}`,
+    ...includes.map((each) => `--standby-include ${each}`),
+    ...(file.libraries ?? []).map((each) => `--standby-exclude ${each}`),
+  ].join(' ')
 }
 
 /** Makes the project's image unless the host has it. No registry has it, so a prune takes it for good. */

@@ -2,10 +2,12 @@
 
 import { accountPlaceText } from '../../../../providers/projects/data/account/account.ts'
 import { isOnlyRead } from '../../../../providers/projects/data/account/uses.ts'
+import { usualPlace } from '../../../../providers/projects/data/places.ts'
 import { areOverlapping, splitKey } from '../../../../providers/projects/model/data-keys.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import { operationOf, replacesData } from '../../../../providers/projects/model/operation.ts'
+import { needsInclude } from '../../../../providers/projects/model/pool-contents.ts'
 import { isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { DataPlace, Project, RestoredBackup } from '../../../../providers/projects/model/project.ts'
 import { isRemoved, liveVersions, versionOf } from '../../../../providers/projects/model/record.ts'
@@ -110,11 +112,14 @@ export async function refusalsOfHosts(
   const converts = hasPool ? standby.isWanted === false : standby.dataBytes !== undefined
   const homes = old?.homes.length ? old.homes : (survey?.homes ?? [])
   const leaving = homes.flatMap(({ node, places }) => {
-    const present = old?.homes.length ? placesOn(old, node) : Object.values(places)
-    // An absolute path that is new to a pool is copied into it.
+    const kept = Object.keys(places).filter(
+      (key) => !shape.data.some((item) => item.key === key && item.scope === 'excluded'),
+    )
+    const present = old?.homes.length ? placesOn(old, node, kept) : kept.flatMap((key) => places[key] ?? [])
+    // An absolute path or an external volume that is new to a pool is copied into it.
     const all = [
       ...(converts ? present : []),
-      ...(hasPool !== converts ? pathsOf(added.map(({ key }) => key)) : []),
+      ...(hasPool !== converts ? added.filter(needsInclude).map((item) => usualPlace(name, item, '')) : []),
     ]
     return all.length === 0
       ? []

@@ -152,7 +152,7 @@ const RecordDetail = Type.Object({
   data: Type.Array(
     Type.Object({
       key: Type.String(),
-      scope: Type.Enum(['local', 'shared', 'disposable']),
+      scope: Type.Enum(['local', 'shared', 'disposable', 'excluded']),
       services: Names,
       places: Type.Array(
         Type.Object({

@@ -40,7 +40,7 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   surveyNetworks(signal: AbortSignal): Promise<NetworkSurvey>
   /** Looks at the routes, certificates and Traefiks that the domains of a project depend on. */
   surveyDomains(project: string, domains: readonly DomainRoute[], signal: AbortSignal): Promise<DomainSurvey>
-  readonly pools: Pick<ClusterPools, 'inquire' | 'statusOf' | 'copyAgeOn' | 'deleteSnapshot'>
+  readonly pools: Pick<ClusterPools, 'inquire' | 'sight' | 'statusOf' | 'copyAgeOn' | 'deleteSnapshot'>
   readonly accounts: Pick<AccountHosts, 'inventories' | 'stored' | 'refusal' | 'delete'>
   readonly backups: BackupOperations
   readonly releases: ReleaseHosts

@@ -1,6 +1,6 @@
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
 import { placeText } from '../../../../providers/projects/data/places.ts'
-import { isGeneratedName } from '../../../../providers/projects/model/data-keys.ts'
+import { isGeneratedName, selectorOf } from '../../../../providers/projects/model/data-keys.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { isOnlyOn, modeOf } from '../../../../providers/projects/model/mode.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
@@ -252,15 +252,24 @@ function dataOf(project: Project, cluster: Cluster): ProjectDetail['data'] {
     ...home,
     sharers: sharersOn(project, home.node, cluster.projects),
   }))
+  const originalsOf = (key: string) =>
+    (project.excluded ?? [])
+      .filter((each) => each.key === key)
+      .map(({ node, place }) => ({ node, place: place ? placeName(place) : selectorOf(key) }))
   return [...new Map(items.map((item) => [item.key, item])).values()]
     .map(({ key, scope, services }) => ({
       key,
       scope,
       services: [...services],
-      places: homes.flatMap(({ node, places, sharers }) => {
-        const sharedWith = sharers.get(key)
-        return places[key] ? { node, place: placeName(places[key]), ...(sharedWith && { sharedWith }) } : []
-      }),
+      places:
+        scope === 'excluded'
+          ? originalsOf(key)
+          : homes.flatMap(({ node, places, sharers }) => {
+              const sharedWith = sharers.get(key)
+              return places[key]
+                ? { node, place: placeName(places[key]), ...(sharedWith && { sharedWith }) }
+                : []
+            }),
     }))
     .sort((a, b) => compareText(a.key, b.key))
 }

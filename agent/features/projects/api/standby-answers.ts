@@ -20,7 +20,13 @@ export const StandbyRequest = Type.Object(
     includes: Type.Optional(
       Type.Array(Type.String({ maxLength: 4096 }), {
         maxItems: 100,
-        description: 'Absolute binds to copy into the pool',
+        description: 'Absolute binds, folders above them, and external volumes to copy into the pool',
+      }),
+    ),
+    excludes: Type.Optional(
+      Type.Array(Type.String({ maxLength: 4096 }), {
+        maxItems: 100,
+        description: 'What stays on its host, as /PATH, ./FOLDER or VOLUME',
       }),
     ),
   },

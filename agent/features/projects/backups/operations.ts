@@ -52,7 +52,7 @@ export interface PolicyOutline {
   readonly saved: readonly string[]
   readonly omitted: readonly {
     readonly key: string
-    readonly reason: 'excluded' | 'dumped' | 'shared' | 'disposable'
+    readonly reason: 'excluded' | 'dumped' | 'shared' | 'disposable' | 'standby-excluded'
   }[]
   /** What else is left out, apart from the user's exclusions. */
   readonly leftOut?: readonly { readonly what: string; readonly why: string }[]

@@ -40,7 +40,11 @@ export function outlineOf(
   )
   const unsaved = versions
     .flatMap(({ shape }) => shape.data)
-    .flatMap(({ key, scope }) => (scope === 'local' ? [] : [[key, { key, reason: scope }] as const]))
+    .flatMap(({ key, scope }) =>
+      scope === 'local'
+        ? []
+        : [[key, { key, reason: scope === 'excluded' ? 'standby-excluded' : scope }] as const],
+    )
   return {
     policy,
     method: METHODS.find((method) => outlines.some((each) => each.method === method)) ?? null,

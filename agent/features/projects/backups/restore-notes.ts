@@ -120,6 +120,7 @@ function notesOfRecord(
       backup.hasData &&
       areAllOn(to, targets) &&
       `${to} will have both the data and all backups; choose another host with --on, or add a target.`,
+    ...unpooledNotes(project, manifest),
     shape.isolation !== undefined &&
       'The copy can still reach other machines, and may send mail or run jobs as the original does.',
     old === null &&
@@ -137,6 +138,21 @@ function notesOfRecord(
       `The restore schedules no backups. A deploy of a file with "backup" does, and so does \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]
   return notes.flatMap((note) => note || [])
+}
+
+/** Says what becomes of the items that are excluded from the standby, or were at the time of the backup. */
+function unpooledNotes({ excluded = [] }: Project, { items, version }: BackupManifest): readonly string[] {
+  return [
+    ...version.shape.data
+      .filter(({ scope }) => scope === 'excluded')
+      .map(({ key }) => `The backup does not have ${itemText(key)}, which was excluded from the standby.`),
+    ...excluded
+      .filter(({ key }) => items.some((item) => item.key === key && !item.isExcluded))
+      .map(
+        ({ key, node }) =>
+          `On ${node}, ${itemText(key)} is excluded from the standby and stays as it is. \`constellation projects cp --backup\` gets its files from the backup.`,
+      ),
+  ]
 }
 
 function domainsOf({ routing }: Version['shape']): string {

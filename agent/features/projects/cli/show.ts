@@ -117,7 +117,7 @@ function detailLines(project: ProjectDetail): readonly string[] {
           ? [[dataName(key), scope]]
           : places.map(({ node, place, sharedWith }) => [
               dataName(key),
-              `${shortName(place)} on ${node}${sharedWith ? `, shared with ${sharedWith.join(', ')}` : ''}`,
+              `${shortName(place)} on ${node}${scope === 'excluded' ? ' only; the standby and backups omit it' : ''}${sharedWith ? `, shared with ${sharedWith.join(', ')}` : ''}`,
             ]),
       ),
     ),

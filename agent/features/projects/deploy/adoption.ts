@@ -44,7 +44,7 @@ export function withFirstHosts(
     .reduce((next, name) => withCopy(next, name, cluster.nowMs), project)
 }
 
-/** Has the hosts of a first deploy create the absolute folders that they lack, as Compose does, unless one has ever held data. */
+/** Has the hosts of a first deploy create the absolute folders that they lack, as Compose does, unless one has ever held data. With a standby, that includes external volumes. */
 export function withNewFolders(
   project: Project,
   { survey, analysis }: DeployInquiry,
@@ -54,8 +54,8 @@ export function withNewFolders(
   if (survey === null || rollout === null || current !== null) return project
   const isNew = (key: string): boolean =>
     survey.neverUsed.includes(key) &&
-    analysis.creatable.includes(key) &&
-    analysis.shape.data.some((item) => item.key === key && item.scope === 'local') &&
+    (analysis.creatable.includes(key) || (project.standby !== undefined && key.startsWith('volume:'))) &&
+    analysis.shape.data.some((item) => item.key === key && ['local', 'excluded'].includes(item.scope)) &&
     ![...homes, ...formerHomes].some(({ places }) => key in places)
   const creates = survey.lacking
     .filter(({ node }) => hosts.includes(node))
@@ -140,6 +140,7 @@ export function unshippedFolders(
 ): readonly Refusal[] {
   const homes = project?.homes ?? survey?.homes ?? []
   return (request.filledFolders ?? [])
+    .filter(({ key }) => !project?.excluded?.some((each) => each.key === key && each.place !== undefined))
     .filter(({ key }) => homes.length === 0 || !homes.every(({ places }) => Object.hasOwn(places, key)))
     .map(({ where, message, remedy }) => ({ where: where || null, message, remedy }))
 }

@@ -1,6 +1,7 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import { stepsOf } from '../../../../providers/projects/model/record.ts'
+import type { DataItem } from '../../../../providers/projects/model/version.ts'
 import { nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { LEVEL, type Level } from '../../../cluster/levels/table.ts'
@@ -35,6 +36,14 @@ function levelFor({ analysis, standby, request, pinned, from }: DeployInquiry): 
   if (analysis.declared) return LEVEL.declaredSettings
   if (request.placement?.address) return LEVEL.projectAddresses
   if (request.forward?.length) return LEVEL.forwardedPorts
+  const entersPool = ({ scope, volume }: DataItem) =>
+    standby.sightings && scope === 'local' && volume?.isExternal
+  if (
+    request.bundle.unshipped ||
+    analysis.shape.data.some((item) => item.scope === 'excluded' || entersPool(item))
+  )
+    return LEVEL.poolContents
+  if (analysis.shape.routing?.domains.some(({ passesTls }) => passesTls)) return LEVEL.passedTls
   if (analysis.shape.names) return LEVEL.distinctNames
   if (from?.build) return LEVEL.followedBuilds
   if (analysis.shape.services.some(({ jobRule }) => jobRule)) return LEVEL.jobRules

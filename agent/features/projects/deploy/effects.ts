@@ -64,9 +64,14 @@ export function dataEffects(
           `keeps the data that it has on ${node}${isPooled(next) ? ', which are copied into the pool' : ''}`,
         )
     }
+    if (origin.kind === 'declared' && origin.item.scope === 'excluded')
+      return changing('no longer excluded', `keeps the data that it has on ${node}`)
     if (place === undefined) {
       if (created.some((each) => each.node === node && each.key === key))
-        return { ...empty, text: `is missing on ${node}, and is created as an empty folder` }
+        return {
+          ...empty,
+          text: `is missing on ${node}, and is created as an empty ${volume ? 'volume' : 'folder'}`,
+        }
       return key.startsWith('path:') || volume?.isExternal
         ? changing('used as found', `is what ${node} has there`)
         : empty
@@ -82,6 +87,15 @@ export function dataEffects(
       : changing('taken over', `is taken over as it is on ${node}${named('')}`)
   }
   const effectOf = (item: DataItem): DataEffect => {
+    const original = next.excluded?.find(({ key }) => key === item.key)
+    if (item.scope === 'excluded' && original !== undefined) {
+      const isNew = !old?.excluded?.some(({ key }) => key === item.key)
+      const where = `${isNew && original.place === undefined ? 'begins empty' : 'stays'} on ${original.node}`
+      return {
+        text: `${where}; the standby and backups omit it`,
+        ...(isNew && { change: `${where}, outside the pool` }),
+      }
+    }
     if (item.scope === 'shared')
       return { text: `is declared the same on all hosts, so ${subjectOf(version)} may move` }
     if (item.scope === 'disposable')

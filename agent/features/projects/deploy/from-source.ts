@@ -2,6 +2,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { definitionsOf } from '../../../../providers/projects/builds/definitions.ts'
 import { buildWishesOf, type ProjectBuilds } from '../../../../providers/projects/builds/project-builds.ts'
 import { revisionContexts } from '../../../../providers/projects/builds/revision-contexts.ts'
+import { selectorOf } from '../../../../providers/projects/model/data-keys.ts'
+import { groupsOf } from '../../../../providers/projects/model/groups.ts'
+import { excludedOf } from '../../../../providers/projects/model/pool-contents.ts'
 import type { FollowedSource } from '../../../../providers/projects/model/project.ts'
 import type { CallerEnvironment } from '../../../../providers/projects/model/version.ts'
 import { collect } from '../../../../providers/projects/spec/collecting/collect.ts'
@@ -28,7 +31,7 @@ export interface RevisionDeploy {
  * @throws ProjectError `PRJ_REFUSED` for files that cannot be parsed or shipped; SourceError if no host gives them
  */
 export async function readRevision(
-  { sources }: Pick<ProjectsContext, 'sources'>,
+  { sources, store }: Pick<ProjectsContext, 'sources' | 'store'>,
   name: string,
   { source, revision, path, files, strategy, given, build }: FromSource,
   signal: AbortSignal,
@@ -39,6 +42,10 @@ export async function readRevision(
     name,
     files,
     env: offered(given.variables),
+    excludesOf: () =>
+      groupsOf(name, store.projects.values.values())
+        .flatMap(excludedOf)
+        .map(({ key }) => selectorOf(key)),
   })
   const request = { bundle: { ...bundle, logins: given.logins }, filledFolders: [...filledFolders], strategy }
   if (build === undefined) return { request }

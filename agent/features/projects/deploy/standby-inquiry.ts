@@ -1,31 +1,103 @@
 import { randomBytes } from 'node:crypto'
 import type { PoolSupport } from '../../../../providers/pools/pool.ts'
 import type { DataSurvey, FoundPool } from '../../../../providers/projects/data/survey.ts'
+import { areOverlapping } from '../../../../providers/projects/model/data-keys.ts'
+import { needsInclude, withExclusions } from '../../../../providers/projects/model/pool-contents.ts'
 import { dataHolderOf, epochOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
-import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { Home, Project } from '../../../../providers/projects/model/project.ts'
+import { without } from '../../../../providers/projects/model/record.ts'
+import { includedBy, itemsToExclude } from '../../../../providers/projects/schedule/standby/contents.ts'
+import { isOutsidePool } from '../../../../providers/projects/schedule/standby/poolable.ts'
 import type { StandbyOrder, StandbyWish } from '../../../../providers/projects/schedule/standby/wish.ts'
+import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import type { ProjectsContext } from '../api/context.ts'
 
 /** The standby flags of a deploy, with what the hosts have answered. */
 export interface StandbyInquiry extends StandbyOrder {
-  /** The size of the present data, if this deploy needs a new pool for them. */
-  readonly dataBytes?: number
   /** What the hosts have said about their disks, if they were asked. */
   readonly support?: ReadonlyMap<string, PoolSupport>
   /** The file names another host for the standby, and the present one has snapshots that the holder lacks. */
   readonly leavesSnapshots?: boolean
 }
 
-/** Asks the hosts for btrfs and room, if the deploy adds a standby or names another host for it. */
+interface GroupFacts {
+  readonly analysis: Analysis
+  readonly survey: DataSurvey | null
+}
+
+/** Applies the exclusions to the shape of a group, and asks the hosts all that its standby depends on. */
 export async function inquireStandby(
+  context: ProjectsContext,
+  {
+    name,
+    request,
+    analysis,
+    survey,
+  }: GroupFacts & { readonly name: string; readonly request: { readonly standby?: StandbyWish } },
+  signal: AbortSignal,
+): Promise<GroupFacts & { readonly standby: StandbyInquiry }> {
+  const wish: StandbyWish = request.standby ?? {}
+  const old = context.store.projects.values.get(name)
+  const found = poolToContinue(old, survey)
+  const pooled = old && isPooled(old) ? (old.homes[0]?.places ?? {}) : found?.places
+  const hasPool = pooled !== undefined || (wish.isWanted ?? (wish.on ?? old?.standby) !== undefined)
+  // After a removal, only the marks of the hosts tell what the pool has left out.
+  const inForce = found ? (survey?.excluded ?? []) : (old?.excluded ?? []).map(({ key }) => key)
+  const excluded = hasPool ? itemsToExclude(analysis.shape, wish, inForce) : []
+  const shape = withExclusions(analysis.shape, excluded)
+  const includes = [...(old?.standby?.includes ?? []), ...includedBy(wish.includes ?? [], shape)]
+  const undecided = shape.data.flatMap((item) => (isOutsidePool(item, includes) ? item.key : []))
+  const items = [
+    ...shape.data.filter(
+      (item) => needsInclude(item) && !Object.keys(pooled ?? {}).some((key) => areOverlapping(key, item.key)),
+    ),
+    ...excluded.filter(({ key }) => !old?.excluded?.some((each) => each.key === key)),
+  ]
+  const homes = [...(old?.homes ?? []), ...(survey?.homes ?? [])]
+  const places = Object.fromEntries(homes.toReversed().map((home) => [home.node, home.places]))
+  const keys = excluded.map(({ key }) => key)
+  const measured = homes[0] && { ...homes[0], places: without(homes[0].places, ...keys, ...undecided) }
+  const [order, sightings] = await Promise.all([
+    inquireRoom(context, name, { wish, found, measured }, signal),
+    hasPool && items.length > 0 && context.pools.sight({ project: name, items, places, undecided }, signal),
+  ])
+  return {
+    analysis: { ...analysis, shape },
+    survey: survey && pooled ? withoutItems(survey, keys) : survey,
+    standby: { ...order, ...(sightings && { sightings, creatable: analysis.creatable }) },
+  }
+}
+
+/** A pool decides where the project runs, whichever hosts have or lack its excluded items. */
+function withoutItems(survey: DataSurvey, keys: readonly string[]): DataSurvey {
+  const homes = survey.homes.map((home) => ({ ...home, places: without(home.places, ...keys) }))
+  const lacking = survey.lacking.map((host) => ({
+    ...host,
+    keys: host.keys.filter((key) => !keys.includes(key)),
+  }))
+  return {
+    ...survey,
+    homes: homes.filter(({ places }) => Object.keys(places).length > 0),
+    lacking: lacking.filter((host) => host.keys.length > 0),
+  }
+}
+
+/** Asks the hosts for btrfs and room, if the deploy adds a standby or names another host for it. */
+async function inquireRoom(
   { store, pools, clusterOf }: ProjectsContext,
   name: string,
-  { standby: wish = {} }: { readonly standby?: StandbyWish },
-  survey: DataSurvey | null,
+  {
+    wish,
+    found,
+    measured,
+  }: {
+    readonly wish: StandbyWish
+    readonly found: FoundPool | undefined
+    readonly measured: Home | undefined
+  },
   signal: AbortSignal,
 ): Promise<StandbyInquiry> {
   const old = store.projects.values.get(name)
-  const found = poolToContinue(old, survey)
   const { on, isWanted = on !== undefined } = wish
   const changesHost = wish.isComplete && ![undefined, 'any', old?.standby?.node].includes(on)
   const leavesSnapshots = changesHost && old !== undefined && (await hasOwnSnapshots(pools, old, signal))
@@ -38,11 +110,7 @@ export async function inquireStandby(
   const needsPool =
     old?.standby || found ? on !== undefined && on !== 'any' && !clusterOf().poolsOf(name).has(on) : true
   if (!isWanted || !needsPool) return order
-  const { obstacles, support, dataBytes } = await pools.inquire(
-    name,
-    old?.homes[0] ?? survey?.homes[0],
-    signal,
-  )
+  const { obstacles, support, dataBytes } = await pools.inquire(name, measured, signal)
   return { ...order, obstacles, support, ...(!found && { dataBytes }) }
 }
 

@@ -1,4 +1,6 @@
 import type { Amendment } from '../../../../providers/projects/model/amendment.ts'
+import { itemText, selectorOf } from '../../../../providers/projects/model/data-keys.ts'
+import { needsInclude } from '../../../../providers/projects/model/pool-contents.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import type { NoteKind } from '../../../../providers/projects/spec/note-kinds.ts'
@@ -45,6 +47,12 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
   }
   if (next.standby?.isWanted) {
     const hosts = [dataHolderOf(next), next.standby.node]
+    const { node } = next.standby
+    for (const { key } of version.shape.data.filter(needsInclude))
+      if (inquiry.standby.sightings?.get(node ?? '')?.items[key]?.content === 'filled')
+        note(
+          `${node} has files of its own in ${itemText(key)}; they are kept, and after a takeover the project uses the pool instead`,
+        )
     remarks.notes.push(
       ...poolNotes(next.standby.pool, new Map([...support].filter(([node]) => hosts.includes(node)))),
     )
@@ -61,7 +69,9 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
       )
         .map(([key, place]) => quotedPlace(place, key))
         .join(', ')}`,
-      `save and delete the data that you do not want (\`constellation projects data ${name}\` lists them), or deploy under another name with --name`,
+      survey?.excluded?.some((key) => key in places)
+        ? `it was excluded from the standby, so keep it out with ${[...new Set(survey.excluded)].map((key) => `--standby-exclude ${selectorOf(key)}`).join(' ')}`
+        : `save and delete the data that you do not want (\`constellation projects data ${name}\` lists them), or deploy under another name with --name`,
     )
   if (found.base !== null)
     note(

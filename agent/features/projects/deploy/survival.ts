@@ -1,7 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import { poolBytesFor } from '../../../../providers/pools/pool.ts'
+import { itemText } from '../../../../providers/projects/model/data-keys.ts'
 import { addressOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { excludedOf, lackedOn } from '../../../../providers/projects/model/pool-contents.ts'
 import { isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { ROUND_MS, type Standby } from '../../../../providers/projects/model/standby.ts'
@@ -20,7 +22,7 @@ type SurvivalVerdict = Pick<SurvivalPlan, 'takeover' | 'lines' | 'brief'>
 /** Returns the part of a standby that a user agrees to. The pool's name is random, and the rest changes by itself. */
 export function standbyTermsOf(project: Project | null): readonly unknown[] {
   const { isWanted, takeover, node, includes } = project?.standby ?? {}
-  return [isWanted, takeover, node, includes]
+  return [isWanted, takeover, node, includes, ...(project?.excluded ?? [])]
 }
 
 /** Says whether a project survives the loss of its host after a deploy, and what that costs; null if it has no data. */
@@ -52,7 +54,10 @@ export function poolRisks({ standby: { dataBytes } }: DeployInquiry, change: Dep
   const direction = conversionOf(next)
   const subject = version.shape.split ? `the group ${addressOf(next)}` : 'the project'
   const text = `${subject} stops while its data${dataBytes ? ` (${sizeText(dataBytes)})` : ''} are copied ${direction}${isPooled(next) ? '' : '; the old data are kept'}`
-  const lines = next.standby?.isWanted === false ? releaseLines(change) : includedLines(change)
+  const lines =
+    next.standby?.isWanted === false
+      ? releaseLines(change)
+      : [...includedLines(change), ...excludedLines(change)]
   return [
     ...(direction === null ? [] : [{ kind: 'downtime' as const, text }]),
     ...lines.map((line) => ({ kind: 'data' as const, text: line })),
@@ -91,9 +96,11 @@ function withoutStandby(change: DeployChange): SurvivalVerdict {
 function releaseLines({ next, hosts }: DeployChange): string[] {
   return [
     'the pools on all hosts are then deleted, with all snapshots',
-    ...(next.standby?.includes ?? []).map(
-      (path) =>
-        `${JSON.stringify(path)} on ${hosts[0]} receives its data back, so move its old contents aside first`,
+    ...excludedOf(next).map(({ key }) => `moves and backups omit ${itemText(key)} until the next deploy`),
+    ...(next.standby?.includes ?? []).map((path) =>
+      !path.startsWith('/')
+        ? `the external volume ${JSON.stringify(path)} on ${hosts[0]} receives its data back`
+        : `${JSON.stringify(path)} on ${hosts[0]} receives its data back, so move its old contents aside first`,
     ),
   ]
 }
@@ -103,8 +110,14 @@ function includedLines({ old, next }: DeployChange): string[] {
     .filter((path) => !old?.standby?.includes.includes(path))
     .map(
       (path) =>
-        `${JSON.stringify(path)} is kept in the pool, which the host that runs the project shows at that path`,
+        `${JSON.stringify(path)} is kept in the pool, which the host that runs the project shows ${path.startsWith('/') ? 'at that path' : 'as that volume'}`,
     )
+}
+
+function excludedLines({ old, next }: DeployChange): string[] {
+  return excludedOf(next)
+    .filter(({ key }) => !old?.excluded?.some((each) => each.key === key))
+    .map(({ key, node }) => `only ${node} keeps ${itemText(key)}, and backups omit it`)
 }
 
 function withoutLocalData({ next, hosts }: DeployChange, cluster: Cluster): SurvivalVerdict {
@@ -136,8 +149,11 @@ function withStandby(
   const takes = `if ${hosts[0] ?? 'its host'} dies, ${standby.node ?? 'a standby that is yet to be chosen'} takes over`
   const byHand = `${takes} when you run \`constellation projects takeover ${addressOf(next)}\``
   const size = dataBytes === undefined ? '' : `, at first about ${sizeText(poolBytesFor(dataBytes))} each`
+  const lacked = lackedOn(next, standby.node)
   const verdict = [
     whyNotNow(hosts, standby, cluster) ?? (isAuto ? `yes; ${takes} by itself` : `by hand; ${byHand}`),
+    lacked !== null &&
+      `the standby lacks ${lacked}, and mounts what it has there itself, which may be nothing`,
     !isAuto &&
       standby.takeover === 'auto' &&
       'a third agent, even without Docker, makes the takeover automatic',
@@ -152,6 +168,7 @@ function withStandby(
     !isPooled(next) &&
       `${subjectOf(version)} stops briefly while its data are copied into a btrfs pool; the old data are kept, and \`constellation projects data\` lists them`,
     ...includedLines(change),
+    ...excludedLines(change),
   ]
   const brief = [
     ...verdict,

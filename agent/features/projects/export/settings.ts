@@ -55,6 +55,7 @@ export function exportedSettings(
   const ofProject = withoutDefaults(DEPLOY_SETTINGS, {
     domains: routing?.domains.map((route) => shortestWish(route, written)),
     standbyInclude: [...new Set(groups.flatMap(({ standbyInclude = [] }) => standbyInclude))],
+    standbyExclude: [...new Set(groups.flatMap(({ standbyExclude = [] }) => standbyExclude))],
     takeover: groups.find(({ takeover }) => takeover === 'manual')?.takeover,
     allowUnset: versionInForce(main)?.shape.allowsUnset,
     forward: main.forward,

@@ -118,6 +118,23 @@ export const PROJECT_CODES = {
       'The standby of a project has taken over. Unless its holder had shut down in order, it lacks the writes since its last copy. This is reported until the project has a standby again, and for ten minutes at most.',
     remedy: 'Bring the old host back. It becomes the standby, and keeps its unsent writes in a snapshot.',
   },
+  'project-lacks-excluded': {
+    check: 'projects',
+    severity: 'warn',
+    dependsOn: STALE,
+    meaning:
+      'A project is on another host than a folder or volume that is excluded from its standby. It sees only what its present host has under that name, and what it writes there stays on that host.',
+    remedy:
+      'Move it back with `constellation projects move NAME HOST`. If the host with the files is lost for good, `forget` that host and deploy again.',
+  },
+  'project-excluded-writes': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A project has run on this host with an empty folder or volume in place of an excluded one, which has files now. The project no longer sees them, and no backup has them.',
+    remedy:
+      'Copy the files that you need to the host of the project, and then empty that folder or volume. The finding ends within a minute.',
+  },
   'project-standby-missing': {
     check: 'projects',
     severity: 'warn',

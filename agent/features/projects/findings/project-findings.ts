@@ -13,7 +13,7 @@ import type { ProjectFacts } from './rules/facts.ts'
 import { undeployedRevision } from './rules/following.ts'
 import { failingDependency } from './rules/groups.ts'
 import { mixedVisitors } from './rules/routes.ts'
-import { separatedData } from './rules/sharing.ts'
+import { lackedData, separatedData } from './rules/sharing.ts'
 import { sickHolder } from './rules/sickness.ts'
 import { standbyInSameZone, troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
 import { missingFiles } from './rules/unreadable.ts'
@@ -51,7 +51,7 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
     ...(shouldRun && hasFiles ? ofGroup(troubledCopies).filter((each) => !isSymptom(each)) : []),
     ...(isWanted && !isTold ? ofProject(failedVersion) : []),
     ...behind,
-    ...ofGroup(troubledPools, stuckRemoval, stuckMove, separatedData),
+    ...ofGroup(troubledPools, stuckRemoval, stuckMove, separatedData, lackedData),
     ...ofProject(mixedVisitors),
     ...ofProject(stuckRollout),
   ]

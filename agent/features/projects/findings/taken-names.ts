@@ -1,5 +1,6 @@
-import type { TakenNames } from '../../../../providers/projects/data/data-host.ts'
+import type { DataHost, TakenNames } from '../../../../providers/projects/data/data-host.ts'
 import { placeText } from '../../../../providers/projects/data/places.ts'
+import { writtenStandIns } from '../../../../providers/projects/data/standby/excluded.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
@@ -21,4 +22,29 @@ export function takenNameFindings(node: string, projects: Iterable<Project>, tak
     const seen = `the project "${name}" does not use ${names} on ${node}, although its Compose file names that`
     return withNames(finding('project-name-taken', { node, subject: name, seen }), projectOf(project))
   })
+}
+
+/** Reports the files that projects have left on this host in place of their excluded items. @throws DockerError */
+export async function standInFindings(
+  host: DataHost,
+  projects: Iterable<Project>,
+  signal: AbortSignal,
+): Promise<Finding[]> {
+  const { node } = host
+  const findings: Finding[] = []
+  for (const project of projects) {
+    const places = await writtenStandIns(host, project, signal)
+    if (places.length === 0) continue
+    const seen = `the project "${project.name}" has left files in ${abridged(
+      places.map((place) => placeText(place)),
+      3,
+    )} on ${node}`
+    findings.push(
+      withNames(
+        finding('project-excluded-writes', { node, subject: project.name, seen }),
+        projectOf(project),
+      ),
+    )
+  }
+  return findings
 }

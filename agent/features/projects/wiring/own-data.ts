@@ -24,8 +24,9 @@ import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import { ACCOUNT_REPORT, type AccountQuestion } from '../account/hosts.ts'
-import { takenNameFindings } from '../findings/taken-names.ts'
+import { standInFindings, takenNameFindings } from '../findings/taken-names.ts'
 import { DEFAULT_DATA_DIR, type ProjectsOptions } from '../settings.ts'
 import { onDemand } from './on-demand.ts'
 import { POOLS_REPORT, type PoolQuestion } from './pools.ts'
@@ -153,11 +154,17 @@ export function setUpOwnData(
   )
   host.run('moves of data', new Mover(own, { store, standbys, connect: dialerOf(host, PURPOSE) }))
   const links = new FolderLinks(own)
+  let ofStandIns: Finding[] = []
+  host.findings.add({ find: () => ofStandIns })
   const linking = new Loop(
     { retryMs: RETRY_MS },
     {
-      step: (signal) => links.retry(signal).then(() => RETRY_MS),
-      failed: (err) => log.warn({ err }, 'the folders beside Compose files cannot be linked'),
+      async step(signal) {
+        await links.retry(signal)
+        ofStandIns = await standInFindings(own, [...store.projects.values.values()], signal)
+        return RETRY_MS
+      },
+      failed: (err) => log.debug({ err }, 'the folders and volumes of projects cannot be examined'),
     },
   )
   host.run('the links beside Compose files', {

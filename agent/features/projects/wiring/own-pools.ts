@@ -5,6 +5,7 @@ import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { withPools } from '../../../../providers/projects/data/standby/found-pools.ts'
 import type { PoolHost } from '../../../../providers/projects/data/standby/project-pool.ts'
 import type { HostDialer } from '../../../../providers/projects/data/standby/receiver.ts'
+import { sightItems } from '../../../../providers/projects/data/standby/sighting.ts'
 import { Standbys } from '../../../../providers/projects/data/standby/standbys.ts'
 import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
@@ -74,6 +75,8 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
       switch (question.kind) {
         case 'support':
           return pools.support(signal)
+        case 'sight':
+          return sightItems(own, question, signal)
         case 'measure':
           return pools.measure(question.places, signal)
         case 'status':

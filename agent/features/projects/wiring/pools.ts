@@ -1,4 +1,9 @@
 import { type PoolSupport, poolBytesFor } from '../../../../providers/pools/pool.ts'
+import type {
+  HostSighting,
+  SightingQuestion,
+  Sightings,
+} from '../../../../providers/projects/data/standby/sighting.ts'
 import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { type DataPlace, type Home, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
@@ -9,6 +14,7 @@ import type { Host } from '../../../contract/host.ts'
 /** What one agent asks another about pools. */
 export type PoolQuestion =
   | { readonly kind: 'support' }
+  | ({ readonly kind: 'sight' } & SightingQuestion)
   | { readonly kind: 'measure'; readonly project: string; readonly places: readonly DataPlace[] }
   | { readonly kind: 'status' | 'epoch' | 'age'; readonly project: string; readonly isUrgent?: boolean }
   | { readonly kind: 'delete' | 'may-delete'; readonly project: string; readonly snapshot: string }
@@ -44,11 +50,8 @@ export class ClusterPools {
       )
     const measuring =
       home && ask<number>(home.node, { kind: 'measure', project, places: Object.values(home.places) })
-    const hosts = this.#host.membership
-      .members()
-      .filter(({ status, meta }) => status === 'alive' && RUNS_PROJECTS in meta)
     const answers = await Promise.all(
-      hosts.map(async ({ name }) => [name, await ask<PoolSupport>(name, { kind: 'support' })] as const),
+      this.#hosts().map(async (name) => [name, await ask<PoolSupport>(name, { kind: 'support' })] as const),
     )
     const dataBytes = (await measuring) ?? 0
     const needed = poolBytesFor(dataBytes)
@@ -59,10 +62,26 @@ export class ClusterPools {
       else if (answer.freeBytes < needed)
         obstacles.set(
           node,
-          `${node} has ${sizeText(answer.freeBytes)} free for a pool, and needs ${sizeText(needed)}; make room there, or set projects.data_dir to a larger disk`,
+          `${node} has ${sizeText(answer.freeBytes)} free for a pool, and needs ${sizeText(needed)}; make room there, or set projects.data_dir to a larger disk${dataBytes > 0 ? ', or leave a media library out with --standby-exclude' : ''}`,
         )
     }
     return { dataBytes, support, obstacles }
+  }
+
+  /** Asks all hosts what they have of some items. Never rejects. */
+  async sight(question: SightingQuestion, signal: AbortSignal): Promise<Sightings> {
+    const answers = this.#hosts()
+      .sort()
+      .map(async (node) => {
+        const answer = await this.#ask<HostSighting | null>(
+          node,
+          { kind: 'sight', ...question },
+          SLOW_MS,
+          signal,
+        ).catch(() => null)
+        return answer ? [[node, answer] as const] : []
+      })
+    return new Map((await Promise.all(answers)).flat())
   }
 
   /** Returns what a host knows about its pool of a project; null if it has none or does not answer. With `isUrgent` it begins a round. */
@@ -94,6 +113,12 @@ export class ClusterPools {
     isDryRun = false,
   ): Promise<void> {
     await this.#ask(node, { kind: isDryRun ? 'may-delete' : 'delete', project, snapshot }, SLOW_MS, signal)
+  }
+
+  #hosts(): string[] {
+    return this.#host.membership
+      .members()
+      .flatMap(({ name, status, meta }) => (status === 'alive' && RUNS_PROJECTS in meta ? name : []))
   }
 
   async #ask<T>(node: string, question: PoolQuestion, timeoutMs: number, signal: AbortSignal): Promise<T> {

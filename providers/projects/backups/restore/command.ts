@@ -5,6 +5,7 @@ import { itemText } from '../../model/data-keys.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { modeOf } from '../../model/mode.ts'
 import { recordWithAddress } from '../../model/own-address.ts'
+import { withExclusions } from '../../model/pool-contents.ts'
 import { isPooled, poolName } from '../../model/pooled.ts'
 import { withPresentClaims } from '../../model/ports/claims.ts'
 import { type Forwarding, forwardingOf } from '../../model/ports/wishes.ts'
@@ -34,7 +35,7 @@ export interface RestoreCommand {
     Pick<StoredBackup, 'copy'>
   readonly saved: Pick<
     BackupManifest,
-    'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items' | 'folders' | keyof Forwarding
+    'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items' | 'folders' | 'excluded' | keyof Forwarding
   >
   /** The version of the backup, with the names that its files and secrets have in this cluster. */
   readonly content: VersionContent
@@ -52,9 +53,10 @@ export interface RestoreCommand {
  * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
  */
 export function restoredFromBackup(old: Project | null, command: RestoreCommand, cluster: Cluster): Project {
-  const { id, saved, content, by, poolHosts } = command
+  const { id, saved, by, poolHosts } = command
   const { copy, ...backup } = command.backup
   const base = old === null ? created(command, cluster) : idle(old, cluster)
+  const content = { ...command.content, shape: withExclusions(command.content.shape, base.excluded) }
   // Isolation makes shared data local, and a group needs places of its own for them.
   const { split, isolation, data } = content.shape
   const hasData =
@@ -126,7 +128,7 @@ function requireNothingLeft(
 
 function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cluster): Project {
   const placement = withUsableAddress(saved.placement, host, cluster)
-  const { healthyWithinMs, items, folders } = saved
+  const { healthyWithinMs, items, folders, excluded } = saved
   const { on } = placement
   const allowed = cluster.nodes
     .filter((node) => node.status === 'up' && isAmong(on, node))
@@ -146,6 +148,8 @@ function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cl
     ...begun(name, null),
     ...forwardingOf(saved),
     ...(folders && !content.shape.isolation && { folders }),
+    // A host of that name may be a new one, and must start even if it lacks the place.
+    ...(excluded && !content.shape.isolation && { excluded: excluded.map((each) => without(each, 'place')) }),
     healthyWithinMs,
     placement: content.shape.isolation ? DEFAULT_PLACEMENT : fits ? placement : loose,
   }

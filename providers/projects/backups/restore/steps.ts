@@ -67,7 +67,9 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
   await host.refresh(signal)
   const access = repositoryAccessOf(host.store, backup.repository, backup.target)
   const stored = await host.readManifest(access, backup.snapshot, signal)
-  const manifest = backup.isOfOtherGroup ? { ...stored, items: [], dumps: [] } : stored
+  // A backup from before the exclusion of an item must not bring that item into the pool.
+  const items = stored.items.filter(({ key }) => !project.excluded?.some((each) => each.key === key))
+  const manifest = backup.isOfOtherGroup ? { ...stored, items: [], dumps: [] } : { ...stored, items }
   const version = versionOf(project, backup.version) as Version
   const isProof = version.shape.isolation === 'verification'
   const repository = host.restic.open(access, isProof)

@@ -12,7 +12,7 @@ import type { BackupSpool } from './spool.ts'
 export async function spoolManifest(
   { store }: BackupHost,
   spool: BackupSpool,
-  { placement, healthyWithinMs, standby, folders, ...record }: Project,
+  { placement, healthyWithinMs, standby, folders, excluded, ...record }: Project,
   contents: Pick<BackupManifest, 'node' | 'version' | 'items' | 'dumps' | 'excludes' | 'split' | 'oddLinks'>,
 ): Promise<void> {
   const { version } = contents
@@ -28,6 +28,7 @@ export async function spoolManifest(
     ...{ ...contents, placement, healthyWithinMs, bundle },
     ...forwardingOf(record),
     ...(folders && { folders }),
+    ...(excluded && { excluded }),
     standby: standby?.isWanted ? { takeover: standby.takeover } : null,
     secrets: Object.fromEntries(secrets.map(([name, value]) => [name, value.toString('base64')])),
   }

@@ -6,7 +6,7 @@ import type { DataPlace } from '../../model/project.ts'
 import { isSystemPath, pathBelow } from '../../spec/mounts.ts'
 import type { DataHost } from '../data-host.ts'
 import { isOnLocalDisk, mountPoints } from '../file-systems.ts'
-import { isCeded, type ProjectMarks, RESTORE_MARKS } from '../marks.ts'
+import { isCeded, isExcludedPlace, type ProjectMarks, RESTORE_MARKS } from '../marks.ts'
 import { isBound } from '../names/volumes.ts'
 import { holds, usualPlace } from '../places.ts'
 import { homeOf } from '../settle.ts'
@@ -106,6 +106,7 @@ async function plainPlaces(
     keys: readonly string[],
     role: Trace['role'],
   ): string | undefined => {
+    if (isExcludedPlace(place, marks)) return 'it is excluded from the standby, and no backup has it'
     // The copy that a move or a restore has made of an external volume is the project's own.
     const isOriginal = (key: string): boolean =>
       'path' in place

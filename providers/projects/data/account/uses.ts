@@ -75,7 +75,11 @@ export function usesOfRecord(
     const ofImages = Object.keys(home?.places ?? {}).filter((key) => key.startsWith('anonymous:'))
     const items = shape.data.filter(({ scope }) => (scope === 'local' ? hasLocal : hasOthers))
     return [...items, ...ofImages.map((key) => ({ key }))].flatMap((item) => {
-      const mount = home?.places[item.key] ?? (shape.isolation ? null : usualPlace(name, item, dataDir))
+      const original = record.excluded?.find((each) => each.key === item.key && each.node === node)
+      const mount =
+        home?.places[item.key] ??
+        original?.place ??
+        (shape.isolation ? null : usualPlace(name, item, dataDir))
       if (mount === null) return []
       const mounts = seen.filter((use) => use.project === name && holds(mount, use.mount))
       const isReader =

@@ -2,11 +2,11 @@ import type Docker from 'dockerode'
 import type { Timers } from '../../../../runtime/clock.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
-import type { Project } from '../../model/project.ts'
+import type { DataPlace, Project } from '../../model/project.ts'
 import { isRemoved } from '../../model/record.ts'
 import type { CopyReport } from '../../model/report.ts'
 import type { DataHost } from '../data-host.ts'
-import { isPlainVolume } from '../places.ts'
+import { isPlainVolume, standInPlace, usualPlace } from '../places.ts'
 import { homeOf } from '../settle.ts'
 
 export interface KeeperCollaborators {
@@ -99,9 +99,10 @@ export class AnchorKeeper {
     const reports = this.#with.reports()
     return [...(this.#with.records()?.values() ?? [])].flatMap((record) => {
       const home = homeOf(record, this.#host.node)
-      if (home === undefined || isRemoved(record)) return []
+      const excluded = excludedPlacesOn(record, this.#host.node)
+      if ((home === undefined && excluded.length === 0) || isRemoved(record)) return []
       const report = reports.get(record.name)
-      const places = Object.values({ ...report?.places, ...home.places })
+      const places = [...Object.values(home ? { ...report?.places, ...home.places } : {}), ...excluded]
       const volumes = places.flatMap((place) => ('volume' in place ? place.volume : []))
       return { project: record.name, volumes, phase: `${report?.generation} ${report?.state}` }
     })
@@ -118,6 +119,19 @@ interface OwnHome {
   readonly volumes: readonly string[]
   /** Changes when the runner may have created or replaced volumes. */
   readonly phase: string
+}
+
+/** Returns the excluded volumes that a host may have. No container mounts them while the project is elsewhere. */
+function excludedPlacesOn(
+  { name, excluded = [], versions, assignments }: Project,
+  node: string,
+): readonly DataPlace[] {
+  return excluded.flatMap((entry) => {
+    const item = versions.flatMap(({ shape }) => shape.data).findLast(({ key }) => key === entry.key)
+    if (item?.volume === undefined) return []
+    if (entry.node === node) return entry.place ?? usualPlace(name, item, '')
+    return assignments.some((each) => each.node === node) ? standInPlace(name, item, '') : []
+  })
 }
 
 function belongsTo({ Name, Labels }: Docker.VolumeInspectInfo, { project, volumes }: OwnHome): boolean {

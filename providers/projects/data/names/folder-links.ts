@@ -35,7 +35,9 @@ export class FolderLinks {
     const folder = project.folders?.[this.#host.node]
     if (folder === undefined || version.shape.isolation) return
     const declared = version.shape.data
-      .filter(({ key, scope }) => scope !== 'local' && splitKey(key).kind === 'folder')
+      .filter(
+        ({ key, scope }) => scope !== 'local' && scope !== 'excluded' && splitKey(key).kind === 'folder',
+      )
       .map(({ key }) => posix.resolve(folder, splitKey(key).rest))
     const order = { folder, links: folderLinksOf(folder, places), versionAt: version.at, declared }
     if (!isDeepStrictEqual(order, this.#linked.get(project.name)))

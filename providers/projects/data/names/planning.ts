@@ -8,7 +8,7 @@ import type { ProjectShape } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { usersOf } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
-import { isCeded, type NameSwap, type ProjectMarks, wasUsed } from '../marks.ts'
+import { isCeded, isExcludedPlace, type NameSwap, type ProjectMarks, wasUsed } from '../marks.ts'
 import { type DataLocations, holds, isPlainVolume } from '../places.ts'
 import { TOP } from '../storage.ts'
 import { entriesOf } from '../tar.ts'
@@ -116,6 +116,12 @@ export async function planSwaps(
       if (found !== null && !isOwn && (!hasData || !(await isEmpty(host, name, signal)))) continue
       isOwn = true
     }
+    if (
+      swap.hasData &&
+      isExcludedPlace(name, marks) &&
+      ('path' in name || !(await isEmpty(host, name, signal)))
+    )
+      continue
     if (swap.hasData && (!isOwn || (!isLive && isCeded(name, marks)))) continue
     const mayBeUsed = !isLive && (swap.hasData || 'volume' in name)
     if (!mayBeUsed || (await usersOf(host, project, [name], signal)).length === 0) swaps.push(swap)

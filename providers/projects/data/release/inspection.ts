@@ -6,6 +6,7 @@ import { isPooled } from '../../model/pooled.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import { versionOf } from '../../model/record.ts'
 import type { ReleaseInspection } from '../../model/release.ts'
+import type { DataItem } from '../../model/version.ts'
 import { OF_THE_USER } from '../../spec/environment.ts'
 import { requireUnused } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
@@ -17,6 +18,7 @@ import { adoptedFolders } from '../names/user-names.ts'
 import { type DataLocations, placeText, usualPlace } from '../places.ts'
 import { demandPresent } from '../presence.ts'
 import { homeOf } from '../settle.ts'
+import { excludedChoice } from '../standby/excluded.ts'
 import { chooseFolder, type FolderQuestion } from './folder-choice.ts'
 import { plainContainers, tagStates } from './placeholders.ts'
 
@@ -53,20 +55,30 @@ export async function inspectRelease(
   )
   const shown: Record<string, string> = {}
   const notes: string[] = []
+  const nameOf = (item: DataItem): DataPlace => {
+    const { kind, rest } = splitKey(item.key)
+    return kind === 'folder' ? { path: posix.resolve(folder, rest) } : usualPlace(project.name, item, '')
+  }
   for (const { record, marks, places } of parts) {
     const version = versionOf(record, record.current)
     for (const [key, place] of Object.entries(places)) {
       const item = version?.shape.data.find((each) => each.key === key)
-      const { kind, rest } = splitKey(key)
+      const { kind } = splitKey(key)
       if (kind === 'anonymous') shown[key] = 'a stopped container, from which Compose takes it over'
       if (item?.scope !== 'local') continue
       if (!isPooled(record)) await demandPresent(host, record, item, place, marks, signal)
       if (kind === 'anonymous') continue
-      const name: DataPlace =
-        kind === 'folder' ? { path: posix.resolve(folder, rest) } : usualPlace(project.name, item, '')
+      const name = nameOf(item)
       if (!isDeepStrictEqual(name, place))
         await requireFreeName(host, record, { key, place, name, marks }, signal)
       shown[key] = 'volume' in name ? `the volume ${name.volume}` : name.path
+    }
+    for (const item of version?.shape.data.filter(({ scope }) => scope === 'excluded') ?? []) {
+      const [{ place }, name] = [excludedChoice(host, record, item, marks), nameOf(item)]
+      if (!isDeepStrictEqual(name, place))
+        notes.push(
+          `${placeText(place)} was excluded from the standby and stays where it is, so make sure that ${placeText(name)} leads to its files`,
+        )
     }
     for (const [image, state] of version ? await tagStates(storage, version, signal) : [])
       if (state === 'newer')

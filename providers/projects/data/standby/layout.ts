@@ -1,10 +1,12 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { itemText, splitKey } from '../../model/data-keys.ts'
+import { needsInclude } from '../../model/pool-contents.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import type { DataItem } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { requireUnused } from '../account/users.ts'
+import { usedMark } from '../marks.ts'
 import { createBound } from '../names/volumes.ts'
 import { requireMovableLinks } from '../nested-links.ts'
 import { type DataHistory, historyOf, originsOf } from '../origins.ts'
@@ -107,7 +109,8 @@ export async function openItems(
         `${itemText(key)} is missing from the pool on ${pool.host.node}. \`constellation projects snapshots ${project}\` lists what can be restored`,
       )
     if (index[key] === path) continue
-    if (!known.includes(path)) await addItem(pool, project, key, path, index, signal)
+    if (!known.includes(path))
+      await addItem(pool, record, items.find((each) => each.key === key) as DataItem, path, index, signal)
     index[key] = path
     await writeIndex(pool, 'live', index, signal)
   }
@@ -125,31 +128,37 @@ export async function openItems(
   return places
 }
 
-/** A new absolute bind begins with what the host has at that path. All other items begin empty. */
+/** A new absolute bind or external volume begins with what the host has there. All other items begin empty. */
 async function addItem(
   pool: ProjectPool,
-  project: string,
-  key: string,
+  record: Project,
+  item: DataItem,
   path: string,
   index: PoolIndex,
   signal: AbortSignal,
 ): Promise<void> {
   const { host, files } = pool
-  const { kind, rest } = splitKey(key)
+  const [project, { key }] = [record.name, item]
   const others = Object.values(index)
-  if (kind !== 'path' || others.some((other) => pathBelow(other, path) !== null))
+  if (!needsInclude(item) || others.some((other) => pathBelow(other, path) !== null))
     return files.createFolder(`live/${path}`, signal)
   if (others.some((other) => pathBelow(path, other) !== null))
     throw noData(
       `${itemText(key)} contains a path that is in the pool already, and would overwrite its data; bind the folders one by one`,
     )
   const marks = await host.marks.read(project, signal)
-  const place = { path: rest }
-  demandMounted(host, project, rest, marks)
+  const place = usualPlace(project, item, '')
+  if ('path' in place) demandMounted(host, project, place.path, marks)
   if (!(await host.storage.has(place, signal))) return files.createFolder(`live/${path}`, signal)
   demandCurrent(host, project, place, marks)
   await requireUnused(host, project, [place], 'take-away', signal)
   await files.copy({ direction: 'in', place, path: `live/${path}`, isFinal: true }, signal)
+  if (!record.standby?.epochs.at(-1)?.isNamed) return
+  // Only a name that the project has used is set aside and led to the pool.
+  await host.marks.alone(project, async () => {
+    const { used } = await host.marks.read(project, signal)
+    await host.marks.write(project, 'used', usedMark(record, used, { [key]: place }, [item]), signal)
+  })
 }
 
 /** With these options a start fails while the pool is not mounted, instead of finding an empty folder. */

@@ -2,6 +2,7 @@
 
 import { STRETCH_MAX } from '../../../../runtime/patience.ts'
 import { operationOf } from '../../model/operation.ts'
+import { lackedOn } from '../../model/pool-contents.ts'
 import type { Assignment, Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
 import { LEASELESS_MS } from '../../model/standby.ts'
@@ -31,7 +32,7 @@ export function endOnceDecided(operation: Operation): Project {
       'done',
       move.undoes
         ? returnedText(project, move, shouldRun)
-        : `it ${shouldRun ? 'runs' : 'is now'} on ${move.to}${others}${kept}`,
+        : `it ${shouldRun ? 'runs' : 'is now'} on ${move.to}${others}${kept}${excludedText(operation)}`,
       cluster.nowMs,
     )
   const failure =
@@ -47,6 +48,15 @@ export function endOnceDecided(operation: Operation): Project {
           : null))
   if (failure === null) return project
   return endMove(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)
+}
+
+/** Returns the end of a result, which says what the operation means for the items that are excluded from the standby. */
+function excludedText({ project, move: { from, to } }: Operation): string {
+  const [lacked, regained] = [lackedOn(project, to), lackedOn(project, from)]
+  if (lacked !== null) return `; it lacks ${lacked}`
+  return regained === null
+    ? ''
+    : `; it has ${regained} again, and any files that it has written in that place on ${from} stay there`
 }
 
 /** Returns why the target of an operation, which is up, cannot start the project; null if it has started it or may still do so. */

@@ -1,5 +1,6 @@
 import { lasting } from '../../../../runtime/words.ts'
 import { operationOf } from '../../model/operation.ts'
+import { lackedOn } from '../../model/pool-contents.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
@@ -74,20 +75,16 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
       ? ['alone', `${copyText(project, cluster)}, and lags`]
       : ['filling', `${node} receives a copy`]
   }
-  const byHand = `${node} has a current copy, and takes over on \`constellation projects takeover ${name}\``
+  const lacked = lackedOn(project, node)
+  const hasCopy = `${node} has a current copy${lacked ? ` without ${lacked}` : ''}`
+  const byHand = `${hasCopy}, and takes over on \`constellation projects takeover ${name}\``
   if (project.wanted !== 'running' || standby.takeover === 'manual') return ['manual', byHand]
   if (!isAutomatic(project, cluster))
     return ['manual', `${byHand}; a third agent, even without Docker, makes that automatic`]
   const risk = whyQuorumAtRisk([dataHolderOf(project)], cluster)
   return isFenced(project)
-    ? [
-        'armed',
-        `${node} has a current copy, ${risk ? `but cannot take over while ${risk}` : 'and takes over by itself'}`,
-      ]
-    : [
-        'filling',
-        `${node} has a current copy; the takeover is armed once the project is healthy under its guard`,
-      ]
+    ? ['armed', `${hasCopy}, ${risk ? `but cannot take over while ${risk}` : 'and takes over by itself'}`]
+    : ['filling', `${hasCopy}; the takeover is armed once the project is healthy under its guard`]
 }
 
 function withoutHolder(project: PooledProject, cluster: Cluster): StandbyLine {

@@ -10,7 +10,7 @@ import {
   withStandby,
 } from '../../model/pooled.ts'
 import type { Move, Project } from '../../model/project.ts'
-import { newAssignment, withAssignment } from '../../model/record.ts'
+import { newAssignment, versionOf, withAssignment } from '../../model/record.ts'
 import { type Cluster, isShuttingDown, nodeOf, type SchedulerView, statusOf } from '../cluster.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { wayBackOf } from '../way-back.ts'
@@ -66,6 +66,7 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
   if (standby === undefined || current === null) return project
   const mayConvert = mayBegin('convert', project)
   if (mayConvert && !modeOf(project).hasLocalData) return withoutStandby(project)
+  if (mayConvert && !isPooled(project) && hasFailedExclusion(project)) return withoutStandby(project)
   if (statusOf(cluster, dataHolderOf(project)) !== 'up') return project
   if (mayConvert && !isPooled(project)) return withPoolMove(project, { kind: 'adoption' }, cluster)
   if (mayConvert && !standby.isWanted) return withPoolMove(project, { kind: 'release' }, cluster)
@@ -79,6 +80,14 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
     project,
     { kind: 'switchover', to, ...wayBackOf(project, dataHolderOf(project), 'move', cluster) },
     cluster,
+  )
+}
+
+/** Tells whether the version that was to exclude an item has failed, so that a conversion would copy that item into the pool. */
+function hasFailedExclusion(project: Project): boolean {
+  const data = versionOf(project, project.current)?.shape.data ?? []
+  return data.some(
+    ({ key, scope }) => scope === 'local' && project.excluded?.some((each) => each.key === key),
   )
 }
 

@@ -1,16 +1,23 @@
-import { historyOf, originsOf } from '../../data/origins.ts'
+import type { Sightings } from '../../data/standby/sighting.ts'
 import type { FoundPool } from '../../data/survey.ts'
-import { areOverlapping, itemText, splitKey } from '../../model/data-keys.ts'
+import { includesOf } from '../../model/pool-contents.ts'
 import { dataHolderOf, isPooled, poolName, withoutStandby, withStandby } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { copiesOf, liveVersions } from '../../model/record.ts'
 import type { Standby } from '../../model/standby.ts'
-import { requirePrivatePaths } from '../../spec/isolation.ts'
 import type { Cluster } from '../cluster.ts'
 import { refused } from '../placement-change.ts'
 import { place } from '../placing.ts'
 import { refusedByHosts } from '../port-clash.ts'
 import { poolReportOf, standbyCandidates, whyNotStandby } from './choosing.ts'
+import {
+  includedBy,
+  requireAtHolder,
+  requireKnownItems,
+  withEnteringItems,
+  withExcludedItems,
+} from './contents.ts'
+import { requireOneCopy, requirePoolable } from './poolable.ts'
 
 /** What the flags of a deploy say about the standby. Omitted fields keep their values. */
 export interface StandbyWish {
@@ -19,8 +26,10 @@ export interface StandbyWish {
   /** A host, or `any`. */
   readonly on?: string | undefined
   readonly takeover?: Standby['takeover'] | undefined
-  /** Absolute binds to add to the pool. */
+  /** What to add to the pool, in the form that `selects` reads. */
   readonly includes?: readonly string[] | undefined
+  /** What to keep out of the pool, in the same form. */
+  readonly excludes?: readonly string[] | undefined
   /** The wish comes from the file, so `includes` must name each path that the version needs in the pool. */
   readonly isComplete?: boolean
 }
@@ -30,6 +39,12 @@ export interface StandbyOrder extends StandbyWish {
   readonly id: string
   /** Why hosts cannot have a pool for these data, by host, as sentences with the remedy. */
   readonly obstacles?: ReadonlyMap<string, string> | undefined
+  /** The size of the present data, if this deploy needs a new pool for them. */
+  readonly dataBytes?: number
+  /** What the hosts have of the items that this deploy includes or excludes, or should. */
+  readonly sightings?: Sightings
+  /** As `Analysis.creatable`. */
+  readonly creatable?: readonly string[]
   /** The pool that a removed project of this name has left. The project continues with it. */
   readonly found?: FoundPool | null | undefined
 }
@@ -45,20 +60,22 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
     on,
     takeover,
     includes = [],
+    excludes = [],
     isWanted = on !== undefined || project.standby?.isWanted === true,
   } = order
   if (!isWanted) {
-    if (on !== undefined || takeover !== undefined || includes.length > 0)
+    if (on !== undefined || takeover !== undefined || includes.length + excludes.length > 0)
       throw refused(
-        '--standby-on, --takeover and --standby-include are about a standby; add --standby, or leave them out',
+        '--standby-on, --takeover, --standby-include and --standby-exclude are about a standby; add --standby, or leave them out',
       )
-    return released(project, cluster)
+    requireAtHolder(project, cluster)
+    return released(withExcludedItems(project, dataHolderOf(project), order, cluster), cluster)
   }
   requireOneCopy(project)
   const old = project.standby
   const holder = dataHolderOf(project) || firstHolder(project, order, cluster)
-  const obstacle = old === undefined ? order.obstacles?.get(holder) : undefined
-  if (obstacle !== undefined) throw refused(obstacle)
+  requireKnownItems(project, order)
+  const selected = includedBy(includes, liveVersions(project).at(-1)?.shape)
   // A project that has never had data begins in the pool, and needs no conversion.
   const isNew =
     old === undefined &&
@@ -71,73 +88,23 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
     ...(old ?? { ...NEW_STANDBY, pool: poolName(project.name, order.id), epochs }),
     isWanted,
     ...(takeover && { takeover }),
-    includes: [...new Set([...(old?.includes ?? []), ...includes])],
-    ...hostOf(project, holder, order, cluster),
+    includes: [...new Set([...(old?.includes ?? []), ...selected])],
   }
-  const next = { ...project, standby, ...(isNew && { homes: [{ node: holder, places: {} }] }) }
-  const unknown = includes.find(
-    (path) =>
-      !(order.isComplete && old?.includes.includes(path)) &&
-      !liveVersions(next).some(({ shape }) =>
-        shape.data.some(({ key, scope }) => key === `path:${path}` && scope === 'local'),
-      ),
-  )
-  if (unknown !== undefined)
-    throw refused(
-      `--standby-include names ${JSON.stringify(unknown)}, but no service keeps local data at that absolute path`,
-    )
+  const next = {
+    ...withExcludedItems(project, holder, order, cluster),
+    standby,
+    ...(isNew && { homes: [{ node: holder, places: {} }] }),
+  }
   // The record keeps a path that the file no longer names, because the pool still has its data for a rollback.
-  requirePoolable(order.isComplete ? withStandby(next, { includes }) : next)
-  return next
-}
-
-/** Checks that the newest version and the placement suit the project's standby, if it has one. @throws ProjectError `PRJ_REFUSED` */
-export function requirePoolable(project: Project): void {
-  if (project.standby === undefined) return
-  requireOneCopy(project)
-  requirePrivatePaths(project.name, project.versions.at(-1)?.shape)
-  const pooled = isPooled(project) ? (project.homes[0]?.places ?? {}) : {}
-  const declare =
-    'list it under x-constellation as shared if all hosts see the same files, or as disposable if it may begin empty'
-  for (const { key, scope, volume } of liveVersions(project).at(-1)?.shape.data ?? []) {
-    const { kind, rest } = splitKey(key)
-    if (scope === 'shared' && key in pooled)
-      throw refused(
-        `${itemText(key)} is in the pool of the standby, and cannot become shared there`,
-        'deploy with --no-standby first',
-      )
-    if (scope !== 'local') continue
-    if (isPooled(project)) requireCarriable(project, key)
-    if (kind === 'path' && !project.standby.includes.includes(rest))
-      throw refused(
-        `a standby would lack ${itemText(key)}; ${declare}, or copy it into the pool with --standby-include ${JSON.stringify(rest)}, which the host that runs the project then shows at that path`,
-      )
-    if (volume?.isExternal || volume?.hasDriver)
-      throw refused(
-        `a standby would lack ${itemText(key)}, which ${volume.isExternal ? 'is external' : 'has a driver'}; ${declare}, or make it an ordinary volume`,
-      )
-  }
-}
-
-/** Refuses an item that stops being disposable or shared, if the holder could not copy its data into the pool. */
-function requireCarriable(project: Project, key: string): void {
-  const { name, rollout } = project
-  const history = historyOf(project)
-  const origin = originsOf(liveVersions(project).at(-1)?.shape.data ?? [], history).get(key)
-  const twice = `deploy the running version of "${name}" with --no-standby, and then this one with --standby`
-  const near = history.running.find((old) => old.scope !== 'local' && areOverlapping(old.key, key))
-  if (near !== undefined && !history.running.some((old) => old.key === key))
-    throw refused(`${itemText(key)} would lack what ${itemText(near.key)} has outside the pool; ${twice}`)
-  if (origin?.kind !== 'declared') return
-  if (origin.item.volume?.hasDriver)
-    throw refused(
-      `${itemText(key)} has had a driver, so its data cannot be copied into the pool; ${origin.item.scope === 'shared' ? twice : 'give it another key, and it begins empty'}`,
-    )
-  if (rollout !== null && rollout.strategy.kind !== 'rolling')
-    throw refused(
-      `${itemText(key)} is copied into the pool while its services are stopped, so two versions cannot run side by side`,
-      `leave out --${rollout.strategy.kind}`,
-    )
+  requirePoolable(
+    order.isComplete ? withStandby(next, { includes: selected }) : next,
+    order.sightings,
+    order.dataBytes,
+  )
+  const checked = withEnteringItems(next, holder, order)
+  const obstacle = old === undefined ? order.obstacles?.get(holder) : undefined
+  if (obstacle !== undefined) throw refused(obstacle)
+  return { ...checked, standby: { ...standby, ...hostOf(project, holder, order, cluster) } }
 }
 
 export const NEW_STANDBY: Omit<Standby, 'pool' | 'epochs'> = {
@@ -155,21 +122,11 @@ function mayHaveWritten({ current, homes, versions, rollout }: Project): boolean
   return current !== null || (homes.length > 0 && (versions.length > 1 || rollout?.step !== 'preparing'))
 }
 
-function requireOneCopy({ placement, rollout }: Project): void {
-  if ((rollout?.placementAfter ?? placement).copies.max > 1)
-    throw refused(
-      'a project with a standby runs as one copy',
-      'use --copies 1, and name the second host with --standby-on',
-    )
-}
-
 function withFoundPool(
   project: Project,
   { pool, node, epoch, base, places, newestAtMs }: FoundPool,
 ): Project {
-  const includes = Object.keys(places)
-    .map(splitKey)
-    .flatMap(({ kind, rest }) => (kind === 'path' ? [rest] : []))
+  const includes = includesOf(project, Object.keys(places))
   // A holder goes on with its subvolume. A host that only has a copy begins a new epoch.
   const epochs = [
     {

@@ -2,13 +2,15 @@ import { basename, dirname } from 'node:path'
 import { relative, resolve } from '../../../../runtime/slash-path.ts'
 import { ComposeError } from '../../../compose/errors.ts'
 import { isOwnLink } from '../../../restic/name-changes.ts'
+import { selects } from '../../model/data-keys.ts'
 import type { BundleFiles } from '../../model/packing.ts'
 import { excessOf, SHIP_LESS } from '../bounds.ts'
 import { type Environment, offered } from '../environment.ts'
-import { load, remarkOf } from '../load.ts'
+import { type LoadedProject, load, remarkOf } from '../load.ts'
 import { inFolders, isOutside } from '../mounts.ts'
 import { printable, type Remark, Remarks } from '../remark.ts'
 import { type SecretOrigins, secretsOf } from '../secrets.ts'
+import { declaredDeploy } from '../settings/declared.ts'
 import { dataFolders, isRelative, type Volume, volumesOf } from '../volumes.ts'
 import { discover } from './discover.ts'
 import { OWN_DISK, type ProjectDisk, refusal } from './disk.ts'
@@ -25,6 +27,8 @@ export interface CollectOptions {
   readonly name?: string | undefined
   /** In place of `HOME`. */
   readonly home?: string | undefined
+  /** Returns the values of `--standby-exclude` that apply to a project, including those that are in force. */
+  readonly excludesOf?: (project: string) => readonly string[] | Promise<readonly string[]>
   /** In place of the caller's machine. */
   readonly disk?: ProjectDisk
 }
@@ -94,7 +98,12 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
   // The agent says what is wrong with them.
   const unheard = new Remarks()
   const volumes = volumesOf(loaded, unheard)
-  const folders = dataFolders(volumes, (file) => gathering.isFile(file))
+  const readOnly = volumes.filter(
+    (each) =>
+      isRelative(each) && each.isReadOnly && !isOutside(each.source) && !gathering.isFile(each.source),
+  )
+  const unshipped = await excludedAmong(readOnly, loaded, options)
+  const folders = dataFolders(volumes, (file) => gathering.isFile(file), unshipped)
   const data = folders.map(({ source }) => source)
   for (const { source, where } of volumes.filter(isRelative))
     if (inFolders(source, data) === null) await gathering.ship(source, where, data)
@@ -104,6 +113,7 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
   const bundle = {
     composeFiles: files.map((file) => gathering.inBundle(file)),
     files: gathering.files,
+    ...(unshipped.length > 0 && { unshipped }),
     variables: Object.fromEntries(
       [...loaded.project.asked]
         .sort()
@@ -122,6 +132,22 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
     filledFolders,
     notes: notesOnModes(gathering, granted),
   }
+}
+
+/** Returns those of these folders that are excluded from the standby. A library is far too large to be shipped. */
+async function excludedAmong(
+  folders: readonly Volume[],
+  loaded: LoadedProject,
+  { name, excludesOf }: CollectOptions,
+): Promise<readonly string[]> {
+  if (folders.length === 0) return []
+  const selectors = [
+    ...(declaredDeploy(loaded, new Remarks())?.standbyExclude?.value ?? []),
+    ...((await excludesOf?.(name ?? loaded.project.name)) ?? []),
+  ]
+  return [...new Set(folders.map(({ source }) => source))].filter((source) =>
+    selectors.some((each) => selects(each, { key: `folder:${source}` })),
+  )
 }
 
 /** ssh, PostgreSQL and MongoDB refuse a key that others can read. There is one note for each line that ships such files. */

@@ -8,7 +8,7 @@ const BY_FLAG = new Map<string | undefined, Setting>([
 ])
 
 /** The word after a flag is its value if it is a keyword, a placeholder, or has a character that words of a sentence lack. */
-const VALUE = String.raw`(?:any|auto|manual|none)\b(?!,\w)|"/[^"]*"|(?=[\w.,-]*[A-Z\d=/])[\w.,:=/-]*\w`
+const VALUE = String.raw`(?:any|auto|manual|none)\b(?!,\w)|(?<=clude )"[^"]*"|"/[^"]*"|(?=[\w.,-]*[A-Z\d=/])[\w.,:=/-]*\w`
 /** A flag in code quotes, a flag in a sentence, or else a quoted command or name, which is skipped. */
 const MENTION = new RegExp(
   String.raw`\`(--[a-z-]+)(?: ([^\` ]+))?\`|(?<![\w-])(--[a-z-]+)(?: (${VALUE}))?|\`[^\`]*\`|"[^"]*"`,
@@ -22,7 +22,7 @@ export function isSettingFlag(flag: string): boolean {
 
 /** Rewords advice that names flags of `deploy` for a project whose file has the settings, where those flags would be refused. */
 export function adviceForFile(text: string): string {
-  return text.replace(
+  const reworded = text.replace(
     MENTION,
     (whole, quoted?: string, quotedValue?: string, bare?: string, bareValue?: string) => {
       const [flag = '', value] = [quoted ?? bare, quotedValue ?? bareValue]
@@ -40,4 +40,6 @@ export function adviceForFile(text: string): string {
       return service ? `\`${key}: ${own}\` under x-constellation.services.${service}` : `\`${key}: ${value}\``
     },
   )
+  // A repeated flag becomes one list.
+  return reworded.replace(/\]` `standby_(in|ex)clude: \[/g, ', ')
 }

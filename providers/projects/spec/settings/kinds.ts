@@ -1,12 +1,13 @@
-import { posix } from 'node:path'
 import { DurationError, formatGoDuration, parseGoDuration } from '../../../../runtime/duration.ts'
 import { ResticError } from '../../../restic/errors.ts'
 import type { Retention } from '../../../restic/snapshot.ts'
 import { parseTarget } from '../../../restic/target.ts'
 import { abbreviationProblem, NAME_A_PLACE, timeZoneNamed } from '../../../schedules/time-zone.ts'
+import { selectorOf } from '../../model/data-keys.ts'
 import { COPIES_MAX, parseCopies, parseHosts } from '../../model/placement-text.ts'
 import type { HostSelector, Placement } from '../../model/project.ts'
 import type { Standby } from '../../model/standby.ts'
+import { tidy } from '../mounts.ts'
 import { type DomainWish, parseDomain } from './domain.ts'
 import { readWindow } from './window.ts'
 
@@ -115,10 +116,7 @@ export const STANDBY: Kind<boolean | string> = {
 }
 
 export const ABSOLUTE_PATH: Kind<string> = {
-  parse: (text) =>
-    text.startsWith('/')
-      ? posix.resolve(text)
-      : bad('It must be an absolute path. Volumes and relative folders are always copied.'),
+  parse: (text) => (text.startsWith('/') ? tidy(text) : bad('It must be an absolute path.')),
   print: String,
   schema: matching(/^\//),
 }
@@ -140,6 +138,19 @@ export const FORWARDED_PORTS: Kind<readonly string[]> = {
     anyOf: [{ type: 'integer', minimum: 1, maximum: 65_535 }, matching(/^(all|none| *(auto|\d).*)$/)],
   },
   joinsLists: true,
+}
+
+const MOUNT_SOURCE = /^(\.?\/|\.$|\w[\w.-]*$)/
+
+/** A data item or a folder above it, in the form of `selectorOf`. */
+export const DATA_ITEM: Kind<string> = {
+  parse(text) {
+    if (!MOUNT_SOURCE.test(text))
+      return bad('It must be an absolute path, ./FOLDER, or the name of a volume.')
+    return text.startsWith('.') ? selectorOf(`folder:${tidy(text)}`) : tidy(text)
+  },
+  print: String,
+  schema: matching(MOUNT_SOURCE),
 }
 
 export const TAKEOVER: Kind<Standby['takeover']> = {

@@ -1,3 +1,5 @@
+import { selectorOf } from '../../model/data-keys.ts'
+import { excludedOf } from '../../model/pool-contents.ts'
 import type { Project } from '../../model/project.ts'
 import { liveVersions } from '../../model/record.ts'
 import type { ValuesIn } from './reader.ts'
@@ -6,7 +8,7 @@ import type { DEPLOY_SETTINGS, SERVICE_SETTINGS } from './table.ts'
 /** The values of the settings that each group of a project has for itself. */
 export type GroupSettings = Pick<
   ValuesIn<typeof DEPLOY_SETTINGS>,
-  keyof typeof SERVICE_SETTINGS | 'standbyInclude' | 'takeover'
+  keyof typeof SERVICE_SETTINGS | 'standbyInclude' | 'standbyExclude' | 'takeover'
 >
 
 /** Returns the settings of one record as they are when its rollout has ended. */
@@ -23,7 +25,8 @@ export function settingsOfGroup(record: Project): GroupSettings {
     address,
     standby: standby !== undefined && ((standby.isChosen && standby.node) || true),
     // The record also keeps the paths that only earlier versions have mounted.
-    standbyInclude: standby?.includes.filter((path) => data.some(({ key }) => key === `path:${path}`)),
+    standbyInclude: standby?.includes.filter((each) => data.some(({ key }) => selectorOf(key) === each)),
+    standbyExclude: standby && excludedOf(record).map(({ key }) => selectorOf(key)),
     takeover: standby?.takeover,
   }
 }

@@ -118,8 +118,17 @@ export const DEPLOY_SETTINGS = {
   standbyInclude: {
     key: 'standby_include',
     flag: '--standby-include <path>',
-    description: 'also keep this absolute bind mount in the pool',
-    kind: kinds.ABSOLUTE_PATH,
+    description:
+      'also keep this absolute bind mount, those below this folder, or this external volume in the pool',
+    kind: kinds.DATA_ITEM,
+    many: 'list',
+  },
+  standbyExclude: {
+    key: 'standby_exclude',
+    flag: '--standby-exclude <path>',
+    description:
+      'leave this path, ./folder or volume on its host: the standby takes over without it, and backups omit it',
+    kind: kinds.DATA_ITEM,
     many: 'list',
   },
   takeover: {

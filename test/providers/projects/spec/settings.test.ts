@@ -60,7 +60,8 @@ const SAMPLES: Record<string, [string[], string[]]> = {
     ['true', 'n2'],
     ['', '[n1, n2]', '{on: n2}'],
   ],
-  standby_include: [['/srv', '[/a, /b]'], ['[./a]']],
+  standby_include: [['/srv', '[/a, data]'], ['[a/b]']],
+  standby_exclude: [['/srv', '[./a, data]'], ['[../a]']],
   takeover: [['auto', 'manual'], ['true']],
   allow_unset: [['true'], ['A']],
   healthy_within: [

@@ -173,7 +173,10 @@ export const BackupPlan = Type.Object({
   method: nullable(Method),
   saved: Type.Array(text('The key of a data item')),
   omitted: Type.Array(
-    Type.Object({ key: Type.String(), reason: Type.Enum(['excluded', 'dumped', 'shared', 'disposable']) }),
+    Type.Object({
+      key: Type.String(),
+      reason: Type.Enum(['excluded', 'dumped', 'shared', 'disposable', 'standby-excluded']),
+    }),
   ),
   leftOut: Type.Array(Type.Object({ what: Type.String(), why: Type.String() }), {
     description: 'What is left out apart from whole data items and exclusions',

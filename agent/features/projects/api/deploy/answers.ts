@@ -42,6 +42,7 @@ const BundleSchema = typed<Bundle>(
       ),
       variables: Variables,
       logins: Logins,
+      unshipped: Type.Optional(Type.Array(Type.String({ maxLength: 4096 }), { maxItems: 100 })),
     },
     exactly,
   ),
@@ -337,7 +338,7 @@ export const DeployPlan = Type.Object({
   data: Type.Array(
     Type.Object({
       key: Type.String(),
-      scope: Type.Enum(['local', 'shared', 'disposable']),
+      scope: Type.Enum(['local', 'shared', 'disposable', 'excluded']),
       text: text('Where it is or will be, and whether it ties the project to that host'),
       change: Type.Optional(text('What this deploy does with it, in a few words; absent if it stays')),
     }),

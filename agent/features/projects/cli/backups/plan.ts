@@ -15,6 +15,7 @@ const OMISSIONS: Readonly<Record<BackupPlan['omitted'][number]['reason'], string
   dumped: 'the dump stands for its files',
   shared: 'shared storage; back it up where it is served',
   disposable: 'disposable',
+  'standby-excluded': 'excluded from the standby; back it up with another program',
 }
 const OR_STANDBY = "or `deploy --standby`: no pause, all data are read from the standby's snapshot"
 const METHODS: Readonly<Record<NonNullable<BackupPlan['method']>, readonly string[]>> = {

@@ -85,6 +85,7 @@ export function deployCommand(io: CliIo): Command {
       byService(nonEmpty),
     )
     .addOption(optionOf(SETTINGS.standbyInclude))
+    .addOption(optionOf(SETTINGS.standbyExclude))
     .addOption(optionOf(SETTINGS.takeover))
     .addOption(optionOf(SETTINGS.failback))
     .addOption(onlyInFullHelp(negationOf(SETTINGS.failback)))

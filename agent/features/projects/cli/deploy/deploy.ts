@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { loginsFor } from '../../../../../providers/projects/images/logins.ts'
+import { selectorOf } from '../../../../../providers/projects/model/data-keys.ts'
 import type { HostSelector, Placement } from '../../../../../providers/projects/model/project.ts'
 import { analyse } from '../../../../../providers/projects/spec/analyse.ts'
 import { collect } from '../../../../../providers/projects/spec/collecting/collect.ts'
@@ -61,6 +62,7 @@ export interface DeployOptions
   readonly standby?: boolean
   readonly standbyOn?: ByService<string>
   readonly standbyInclude?: string[]
+  readonly standbyExclude?: string[]
   readonly takeover?: 'auto' | 'manual'
   readonly forward?: string[]
   readonly autoUpdate?: string | false
@@ -225,6 +227,10 @@ async function requestOf(
     profiles: flags.profile,
     name: flags.name,
     home: flags.home,
+    excludesOf: async (project) => [
+      ...(flags.standbyExclude ?? []),
+      ...(await excludesInForce(api, project)),
+    ],
   })
   const { name, folder, bundle, filledFolders, notes } = collected
   const options =
@@ -254,8 +260,14 @@ async function requestOf(
     env,
   )
   const { on, copies, cpu, once: isOnce, failback: failsBack } = options
-  const { standby: isWanted, standbyOn, takeover, standbyInclude: includes } = options
-  const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes })
+  const {
+    standby: isWanted,
+    standbyOn,
+    takeover,
+    standbyInclude: includes,
+    standbyExclude: excludes,
+  } = options
+  const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes, excludes })
   const domains = given({ add: options.domain, remove: options.removeDomain, unpublish: options.unpublish })
   const request: DeployRequest = {
     bundle: { ...bundle, variables: { ...bundle.variables, ...builds?.variables }, logins },
@@ -291,6 +303,13 @@ async function requestOf(
     warnings,
     notes: notes.map(planNoteOf),
   }
+}
+
+/** Returns what earlier deploys have excluded from the standby. The deploy itself reports a request that fails. */
+async function excludesInForce(api: ApiClient, name: string): Promise<readonly string[]> {
+  const { status, body } = await api.send(pathOf(name))
+  const data = status === 200 ? (api.parse(body) as ProjectDetail).data : []
+  return data.flatMap(({ key, scope }) => (scope === 'excluded' ? selectorOf(key) : []))
 }
 
 /** The agent reads the files of a source by itself, now and later, so it gets only what they take from here. */

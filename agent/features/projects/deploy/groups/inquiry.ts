@@ -63,7 +63,7 @@ export async function inquireGroups(
     } = part
     const survey =
       shape === analysis.shape ? whole.survey : await surveyFor(context, name, shape, request, signal)
-    const group = { ...part, survey, standby: await inquireStandby(context, name, request, survey, signal) }
+    const group = { ...part, ...(await inquireStandby(context, { ...part, survey }, signal)) }
     return {
       ...group,
       addressUse: await inquireAddress(context, request.placement?.address, signal),

@@ -33,9 +33,10 @@ export function contradictionsOf(request: DeployRequest, declared: DeclaredDeplo
     standby.isWanted === false
       ? false
       : (standby.on ?? (standby.isWanted && (declared.standby?.value || true)))
-  const includes = standby.includes?.length
-    ? [...new Set([...(declared.standbyInclude?.value ?? []), ...standby.includes])]
-    : undefined
+  const joined = (written: readonly string[] = [], given: readonly string[] = []) =>
+    given.length > 0 ? [...new Set([...written, ...given])] : undefined
+  const includes = joined(declared.standbyInclude?.value, standby.includes)
+  const excludes = joined(declared.standbyExclude?.value, standby.excludes)
   const window =
     typeof autoUpdate === 'string' ? parseWindow(autoUpdate).text : autoUpdate === false ? null : undefined
   return [
@@ -47,6 +48,7 @@ export function contradictionsOf(request: DeployRequest, declared: DeclaredDeplo
     }),
     ...ofPlacement({ ...placement, ...(host !== undefined && { standby: host }) }, declared, top),
     ...compared(SETTINGS.standbyInclude, includes, declared.standbyInclude, top),
+    ...compared(SETTINGS.standbyExclude, excludes, declared.standbyExclude, top),
     ...compared(SETTINGS.takeover, standby.takeover, declared.takeover, top),
     ...compared(SETTINGS.allowUnset, request.allowUnset, declared.allowUnset, top),
     ...compared(SETTINGS.forward, request.forward, declared.forward, top),

@@ -107,11 +107,12 @@ function hasOneWriter({ origin, hasData, shape }: PlannedGroup): boolean {
   return isSingle && !hasData && shape.data.some(({ scope }) => scope === 'shared')
 }
 
-function standbyIn({ standby, takeover, standbyInclude }: DeclaredDeploy): StandbyWish {
+function standbyIn({ standby, takeover, standbyInclude, standbyExclude }: DeclaredDeploy): StandbyWish {
   return {
     ...(standby && { isWanted: standby.value !== false }),
     ...(typeof standby?.value === 'string' && { on: standby.value }),
     ...(takeover && { takeover: takeover.value }),
     ...(standbyInclude && { includes: standbyInclude.value }),
+    ...(standbyExclude && { excludes: standbyExclude.value }),
   }
 }

@@ -1,5 +1,5 @@
 import { withSharingNoted } from '../../../data/account/sharing.ts'
-import { splitKey } from '../../../model/data-keys.ts'
+import { includesOf } from '../../../model/pool-contents.ts'
 import { isPooled, withoutStandby } from '../../../model/pooled.ts'
 import type { Assignment, Home, Move, Project, RestoredBackup } from '../../../model/project.ts'
 import { withHostReplaced, without } from '../../../model/record.ts'
@@ -80,10 +80,7 @@ function switchedToBackup(project: Project, move: Move, report: MoveReport, clus
     assignments: project.assignments.map((each) => ({ ...each, generation: 0 })),
   }
   if (move.kind !== undefined && standby !== undefined) {
-    const paths = Object.keys(report.places).flatMap((key) =>
-      key.startsWith('path:') ? splitKey(key).rest : [],
-    )
-    const includes = [...new Set([...standby.includes, ...paths])]
+    const includes = [...new Set([...standby.includes, ...includesOf(project, Object.keys(report.places))])]
     const versions = current !== null &&
       current !== backup.version && { versions: { replaced: current, restored: backup.version } }
     const offer = report.epoch ? { ...report, epoch: { ...report.epoch, ...versions } } : report

@@ -3,6 +3,8 @@ import type { ProjectsContext } from '../../../../../agent/features/projects/api
 import type { NetworkSurvey } from '../../../../../agent/features/projects/networks/survey.ts'
 import { backupOperations } from '../../../../../agent/features/projects/wiring/backups.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
+import { usualPlace } from '../../../../../providers/projects/data/places.ts'
+import type { ItemSighting } from '../../../../../providers/projects/data/standby/sighting.ts'
 import type { PoolStatus } from '../../../../../providers/projects/data/standby/status.ts'
 import { type DataSurvey, surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
@@ -82,6 +84,8 @@ export function projectsOver(client: ConsensusClient) {
     /** Why hosts cannot have a pool. */
     support: {} as Record<string, object>,
     obstacles: {} as Record<string, string>,
+    /** What hosts have of data items, by host and key. Any other item is an empty folder. */
+    sightings: {} as Record<string, Record<string, Partial<ItemSighting>>>,
     poolReports: [] as PoolReport[],
     /** What hosts answer about their pools. */
     pools: {} as Record<string, PoolStatus>,
@@ -182,6 +186,20 @@ export function projectsOver(client: ConsensusClient) {
         support: new Map(Object.entries(world.support)),
         obstacles: new Map(Object.entries(world.obstacles)),
       }),
+      sight: async ({ project, items }) =>
+        new Map(
+          world.nodes.map(({ name }) => {
+            const seen = items.map((item) => [
+              item.key,
+              {
+                place: usualPlace(project, item, '/data'),
+                content: 'empty',
+                ...world.sightings[name]?.[item.key],
+              },
+            ])
+            return [name, { freeBytes: 1e11, items: Object.fromEntries(seen) }]
+          }),
+        ),
       statusOf: async (_project, node) => world.pools[node] ?? null,
       copyAgeOn: async (_project, node) => world.pools[node]?.ageMs ?? null,
       async deleteSnapshot(_project, node, snapshot, _signal, isDryRun) {

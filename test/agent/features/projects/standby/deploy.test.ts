@@ -37,7 +37,7 @@ t.test('the flags reach the record, and stay in force', async (t) => {
   const { deploy, record, world } = await site(t)
   const compose = `${WEB}    volumes: [/srv/files:/files]\n`
   t.match(await deploy('-d --standby', compose), { code: 1, err: /--standby-include "\/srv\/files"/ })
-  t.match(await deploy('-d --standby-include files', compose), { err: /absolute path/ })
+  t.match(await deploy('-d --standby-include a/files', compose), { err: /absolute path/ })
   t.match(await deploy('-d --standby-on n3 --takeover manual --standby-include /srv/files/', compose), {
     code: 0,
   })

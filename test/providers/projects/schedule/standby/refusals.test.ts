@@ -26,7 +26,7 @@ t.test('a first deploy needs two fit hosts, and data that a pool can hold', asyn
   t.has(deploy({ obstacles: lacking('n1') }).status, { holder: 'n2', node: 'n3' })
   t.has(deploy({ on: 'n1' }).status, { holder: 'n2', node: 'n1' })
   t.throws(() => deploy({}, bind), refusal(/--standby-include "\/srv\/db"/))
-  t.throws(() => deploy({ includes: ['/srv'] }, bind), refusal(/no service keeps local data at that/))
+  t.throws(() => deploy({ includes: ['/srv/d'] }, bind), refusal(/no service keeps local data there/))
   t.same(deploy({ includes: ['/srv/db'] }, bind).record.standby?.includes, ['/srv/db'])
 })
 

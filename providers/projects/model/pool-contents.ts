@@ -1,0 +1,46 @@
+/* Which data items a pool has, and which it leaves on their host. */
+
+import { itemText, selectorOf } from './data-keys.ts'
+import type { ExcludedItem, Project } from './project.ts'
+import { liveVersions } from './record.ts'
+import type { DataItem, ProjectShape } from './version.ts'
+
+/** Tells whether an item enters a pool only with `--standby-include`, because it does not belong to the project alone. */
+export function needsInclude({ key, scope, volume }: DataItem): boolean {
+  return scope === 'local' && (key.startsWith('path:') || volume?.isExternal === true)
+}
+
+/** Returns `Standby.includes` for a pool that has the items with these keys. */
+export function includesOf({ versions }: Project, keys: readonly string[]): readonly string[] {
+  const external = versions.flatMap(({ shape }) => shape.data.filter(needsInclude))
+  return keys
+    .filter((key) => key.startsWith('path:') || external.some((item) => item.key === key))
+    .map(selectorOf)
+}
+
+/** Returns a shape in which exactly these of its local or excluded items are excluded. */
+export function withExclusions(
+  shape: ProjectShape,
+  excluded: readonly Pick<DataItem, 'key'>[] = [],
+): ProjectShape {
+  const data = shape.data.map((item): DataItem => {
+    if (item.scope !== 'local' && item.scope !== 'excluded') return item
+    return { ...item, scope: excluded.some(({ key }) => key === item.key) ? 'excluded' : 'local' }
+  })
+  return { ...shape, data }
+}
+
+/** Returns the excluded items that the newest live version mounts. */
+export function excludedOf(project: Project): readonly ExcludedItem[] {
+  return (project.excluded ?? []).filter(({ key }) =>
+    liveVersions(project)
+      .at(-1)
+      ?.shape.data.some((item) => item.key === key && item.scope === 'excluded'),
+  )
+}
+
+/** Names the excluded items that a project lacks on a host, as in `the path "/srv/media" of n1`; null if it lacks none. */
+export function lackedOn(project: Project, host: string | null): string | null {
+  const lacked = excludedOf(project).filter(({ node }) => node !== host)
+  return lacked.map(({ key, node }) => `${itemText(key)} of ${node}`).join(' and ') || null
+}

@@ -1,0 +1,191 @@
+/* Applies `--standby-include` and `--standby-exclude` to the data items of a deploy. */
+
+import { isOnlyRead } from '../../data/account/uses.ts'
+import { historyOf, originsOf } from '../../data/origins.ts'
+import type { ItemSighting } from '../../data/standby/sighting.ts'
+import { type RefusalCause, RefusedFor } from '../../model/amendment.ts'
+import { areOverlapping, itemText, selectorOf, selects } from '../../model/data-keys.ts'
+import { addressOf } from '../../model/groups.ts'
+import { excludedOf, needsInclude } from '../../model/pool-contents.ts'
+import { dataHolderOf, isPooled } from '../../model/pooled.ts'
+import type { ExcludedItem, Project } from '../../model/project.ts'
+import { liveVersions, without } from '../../model/record.ts'
+import type { DataItem, ProjectShape } from '../../model/version.ts'
+import { belongsToHost } from '../../spec/mounts.ts'
+import { type Cluster, statusOf } from '../cluster.ts'
+import { refused } from '../placement-change.ts'
+import type { StandbyOrder, StandbyWish } from './wish.ts'
+
+/** Returns the items of the files that stay out of the pool. Where both options select an item, the longer value counts. */
+export function itemsToExclude(
+  { data }: ProjectShape,
+  wish: StandbyWish,
+  keysInForce: readonly string[],
+): readonly DataItem[] {
+  const { includes = [], excludes = [], isComplete } = wish
+  const inForce = isComplete ? [] : keysInForce.map(selectorOf)
+  return data.filter((item) => {
+    const rank = (selectors: readonly string[]): number =>
+      Math.max(0, ...selectors.map((each) => (selects(each, item) ? each.length : 0)))
+    const isAsked = rank(excludes) > 0 && rank(excludes) >= rank(includes)
+    return item.scope === 'local' && (isAsked || rank(inForce) > rank(includes))
+  })
+}
+
+/** Returns the entries of `Standby.includes` that these values select. A parent folder selects nothing that belongs to the host. */
+export function includedBy(selectors: readonly string[], shape: ProjectShape | undefined): readonly string[] {
+  if (shape === undefined) return []
+  return shape.data.filter(needsInclude).flatMap((item) => {
+    const own = selectorOf(item.key)
+    const isOfHost = belongsToHost(own, isOnlyRead(shape, item.key))
+    return selectors.some((each) => (isOfHost ? each === own : selects(each, item))) ? own : []
+  })
+}
+
+/** Refuses the values of both options that select nothing, or contradict each other. @throws ProjectError `PRJ_REFUSED` */
+export function requireKnownItems(
+  project: Project,
+  { includes = [], excludes = [], isComplete }: StandbyWish,
+): void {
+  const both = includes.find((each) => excludes.includes(each))
+  if (both !== undefined) throw refused(`${JSON.stringify(both)} is both included and excluded`, 'choose one')
+  const mounted = liveVersions(project).flatMap(({ shape }) =>
+    shape.data.filter(({ scope }) => scope === 'local' || scope === 'excluded'),
+  )
+  // A file may keep the line of a mount that it has dropped.
+  const former = [
+    ...(project.standby?.includes ?? []),
+    ...(project.excluded ?? []).map(({ key }) => selectorOf(key)),
+  ]
+  const unknown = (option: string, values: readonly string[]): RefusalCause[] =>
+    values
+      .filter((value) => !mounted.some((item) => selects(value, item)))
+      .filter((value) => !(isComplete && former.some((each) => areOverlapping(each, value))))
+      .map((value) => ({
+        message: `${option} names ${JSON.stringify(value)}, but no service keeps local data there`,
+        remedy: 'name a whole mount as /PATH, ./FOLDER or VOLUME, or a folder above it',
+      }))
+  const causes = [...unknown('--standby-include', includes), ...unknown('--standby-exclude', excludes)]
+  if (causes.length > 0) throw new RefusedFor(causes)
+}
+
+/** Records which host has each item that the newest version excludes. @throws ProjectError `PRJ_REFUSED` */
+export function withExcludedItems(
+  project: Project,
+  holder: string,
+  order: StandbyOrder,
+  cluster: Cluster,
+): Project {
+  const data = liveVersions(project).at(-1)?.shape.data ?? []
+  const items = data.filter(({ scope }) => scope === 'excluded')
+  const before = (project.excluded ?? []).filter(({ node }) => statusOf(cluster, node) !== 'gone')
+  const ending = before.filter(({ key }) => data.some((item) => item.key === key && item.scope === 'local'))
+  requireAtHolder(project, cluster, ending)
+  if (isPooled(project)) requireSamePool(project, items, ending)
+  const added = items
+    .filter(({ key }) => !before.some((each) => each.key === key))
+    .map(({ key }) => locate(key, holder, order))
+  const kept = before.filter(({ key }) => isPooled(project) || items.some((item) => item.key === key))
+  const excluded = [...kept, ...added]
+  return excluded.length === 0 ? without(project, 'excluded') : { ...project, excluded }
+}
+
+/** Refuses a change after which a project would stay on a host that lacks its excluded items. @throws ProjectError `PRJ_REFUSED` */
+export function requireAtHolder(project: Project, cluster: Cluster, items = excludedOf(project)): void {
+  const holder = dataHolderOf(project)
+  const away = items.find(({ node }) => node !== holder && statusOf(cluster, node) !== 'gone')
+  if (away !== undefined)
+    throw refused(
+      `${itemText(away.key)} is on ${away.node}, and the project is on ${holder}`,
+      `first run \`constellation projects move ${addressOf(project)} ${away.node}\`, or \`constellation forget ${away.node}\` if that host is lost`,
+    )
+}
+
+/** Only a conversion copies an item between a pool and its host while nothing writes, and leaves the data as they were if it fails. */
+function requireSamePool(
+  project: Project,
+  items: readonly DataItem[],
+  [ending]: readonly ExcludedItem[],
+): void {
+  const twice =
+    'first deploy with --no-standby, which keeps all data but deletes the snapshots, and then add the standby again'
+  if (ending !== undefined) throw refused(`${itemText(ending.key)} is excluded from the present pool`, twice)
+  const history = historyOf(project)
+  // The record learns the place of a new item a moment after the pool has it.
+  const pooled = [
+    ...Object.keys(history.places),
+    ...history.running.flatMap(({ key, scope }) => (scope === 'local' ? key : [])),
+  ]
+  for (const [key, origin] of originsOf(items, history))
+    if (pooled.some((each) => areOverlapping(each, origin.key)))
+      throw refused(`${itemText(key)} is in the pool already`, twice)
+}
+
+function locate(key: string, holder: string, order: StandbyOrder): ExcludedItem {
+  const found = sightingsOf(key, order).filter(({ role }) => role !== 'stand-in')
+  const own = found.find(({ node, content }) => node === holder && content !== 'missing')
+  const best =
+    found.find(({ role }) => role === 'original') ?? [own ?? [], found].flat().find(mayHaveFiles) ?? own
+  if (order.sightings?.has(holder) === false)
+    throw refused(`${holder} did not say where it has ${itemText(key)}`, 'try again when that host answers')
+  if (best === undefined) return { key, node: holder }
+  return { key, node: best.node, place: best.place, ...(best.content === 'file' && { isFile: true }) }
+}
+
+/**
+ * Checks that no path or external volume enters the pool empty while its files are elsewhere, and has the holder create the missing ones.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function withEnteringItems(project: Project, holder: string, order: StandbyOrder): Project {
+  const { rollout, current } = project
+  const entering = liveVersions(project).at(-1)?.shape.data.filter(needsInclude) ?? []
+  const causes = entering.flatMap((item) => whyNotEntering(item, project, holder, order) ?? [])
+  if (causes.length > 0) throw new RefusedFor(causes)
+  const creates = entering
+    .filter(({ key }) => order.sightings?.get(holder)?.items[key]?.content === 'missing')
+    .map(({ key }) => ({ node: holder, key }))
+  // The survey of a first deploy knows more, and decides by itself.
+  if (rollout === null || current === null || creates.length === 0) return project
+  return { ...project, rollout: { ...rollout, creates } }
+}
+
+function whyNotEntering(
+  { key, volume }: DataItem,
+  project: Project,
+  holder: string,
+  order: StandbyOrder,
+): RefusalCause | null {
+  const all = sightingsOf(key, order)
+  const own = all.find(({ node }) => node === holder)
+  const cause = (what: string, remedy: string): RefusalCause => ({
+    message: `${itemText(key)} ${what}`,
+    remedy,
+  })
+  if (own?.content === 'unmounted')
+    return cause(
+      `belongs on a disk that is not mounted on ${holder}`,
+      'mount it, or take it out of /etc/fstab',
+    )
+  if (own?.hasDriver) return cause('has a driver, so a pool cannot hold it', 'use --standby-exclude for it')
+  if (own === undefined || mayHaveFiles(own) || (own.wasUsed && own.content === 'empty')) return null
+  const other = all.find(mayHaveFiles)
+  if (other !== undefined)
+    return cause(
+      `would begin empty on ${holder}, while ${other.node} has ${other.content === 'unmounted' ? 'an unmounted disk' : 'files'} there`,
+      `copy the files to ${holder}, or run the project on ${other.node}. If it is meant to be empty, put any file into it on ${holder}`,
+    )
+  const mayCreate = !own.wasUsed && (volume !== undefined || order.creatable?.includes(key))
+  if (own.content === 'empty' || mayCreate || project.current === null) return null
+  return cause(`is missing on ${holder}`, 'restore or create it there')
+}
+
+function sightingsOf(
+  key: string,
+  { sightings }: StandbyOrder,
+): readonly (ItemSighting & { readonly node: string })[] {
+  return [...(sightings ?? [])].flatMap(([node, { items }]) => (items[key] ? { ...items[key], node } : []))
+}
+
+function mayHaveFiles({ content }: ItemSighting): boolean {
+  return content !== 'missing' && content !== 'empty'
+}

@@ -1,0 +1,145 @@
+/* Refuses the versions that a pool cannot hold, and proposes what to include and what to exclude. */
+
+import { sizeText } from '../../../../runtime/text.ts'
+import { poolBytesFor } from '../../../pools/pool.ts'
+import { isOnlyRead } from '../../data/account/uses.ts'
+import { historyOf, originsOf } from '../../data/origins.ts'
+import type { HostSighting, Sightings } from '../../data/standby/sighting.ts'
+import { adding, type RefusalCause, RefusedFor } from '../../model/amendment.ts'
+import { areOverlapping, itemText, selectorOf } from '../../model/data-keys.ts'
+import { needsInclude } from '../../model/pool-contents.ts'
+import { dataHolderOf, isPooled } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { liveVersions } from '../../model/record.ts'
+import type { DataItem, ProjectShape } from '../../model/version.ts'
+import { requirePrivatePaths } from '../../spec/isolation.ts'
+import { belongsToHost } from '../../spec/mounts.ts'
+import { refused } from '../placement-change.ts'
+
+/**
+ * Checks that the newest version and the placement suit the project's standby, if it has one.
+ * @param sightings what the hosts have of the items, which decides the proposal for each
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function requirePoolable(project: Project, sightings: Sightings = new Map(), dataBytes = 0): void {
+  const { standby, excluded = [] } = project
+  if (standby === undefined) return
+  requireOneCopy(project)
+  requirePrivatePaths(project.name, project.versions.at(-1)?.shape)
+  const shape = liveVersions(project).at(-1)?.shape
+  if (shape === undefined) return
+  const pooled = isPooled(project) ? (project.homes[0]?.places ?? {}) : {}
+  for (const { key, scope } of shape.data) {
+    if (scope === 'shared' && key in pooled)
+      throw refused(
+        `${itemText(key)} is in the pool of the standby, and cannot become shared there`,
+        'deploy with --no-standby first',
+      )
+    if (scope !== 'local') continue
+    const near = excluded.find((each) => each.key !== key && areOverlapping(each.key, key))
+    if (near !== undefined)
+      throw refused(
+        `${itemText(key)} shares files with ${itemText(near.key)}, which is excluded from the standby`,
+        'exclude both, or neither',
+      )
+    if (isPooled(project)) requireCarriable(project, key)
+  }
+  const outside = shape.data.filter((item) => isOutsidePool(item, standby.includes))
+  if (outside.length === 0) return
+  const holder = dataHolderOf(project)
+  const others = [...sightings].filter(([node]) => node !== holder && node === (standby.node ?? node))
+  const own = sightings.get(holder)
+  const roomOfStandby = others.length === 0 ? Infinity : Math.max(...others.map(([, each]) => each.freeBytes))
+  const room = own && { ...own, freeBytes: Math.min(own.freeBytes, roomOfStandby) }
+  const fresh = outside.filter(({ key }) => !(key in pooled))
+  throw new RefusedFor(causesOf(outside, reasonsToExclude(fresh, shape, room, dataBytes)))
+}
+
+/** Tells whether a pool with these includes would lack a local item. */
+export function isOutsidePool(item: DataItem, includes: readonly string[]): boolean {
+  if (item.scope === 'local' && item.volume?.hasDriver) return true
+  return needsInclude(item) && !includes.includes(selectorOf(item.key))
+}
+
+/** Returns why a pool is the wrong place for some of these items, by their keys. The small items get the room first. */
+export function reasonsToExclude(
+  items: readonly DataItem[],
+  shape: ProjectShape,
+  host?: HostSighting,
+  dataBytes = 0,
+): ReadonlyMap<string, string> {
+  const reasons = new Map<string, string>()
+  const bytesOf = ({ key }: DataItem): number => host?.items[key]?.bytes ?? 0
+  let taken = dataBytes
+  for (const item of items.toSorted((a, b) => bytesOf(a) - bytesOf(b))) {
+    const { key, volume } = item
+    const seen = host?.items[key]
+    if (volume?.hasDriver || seen?.hasDriver) reasons.set(key, 'has a driver')
+    else if (belongsToHost(selectorOf(key), isOnlyRead(shape, key))) reasons.set(key, 'belongs to the host')
+    else if (seen?.isUsedByOthers) reasons.set(key, 'something else uses too')
+    else if (seen?.bytes === null) reasons.set(key, 'could not be measured in time')
+    else if (bytesOf(item) > 0 && fits(taken, host) && !fits(taken + bytesOf(item), host))
+      reasons.set(key, `has ${sizeText(bytesOf(item))} and does not fit into a pool`)
+    else taken += bytesOf(item)
+  }
+  for (const { key } of items) {
+    const near = reasons.keys().find((other) => areOverlapping(other, key))
+    if (near !== undefined && !reasons.has(key)) reasons.set(key, `shares files with ${itemText(near)}`)
+  }
+  return reasons
+}
+
+function fits(bytes: number, host: HostSighting | undefined): boolean {
+  return poolBytesFor(bytes) <= (host?.freeBytes ?? Infinity)
+}
+
+function causesOf(items: readonly DataItem[], reasons: ReadonlyMap<string, string>): readonly RefusalCause[] {
+  const keys = items.flatMap(({ key }) => (reasons.has(key) ? [] : key))
+  const flags = keys.map((key) => `--standby-include ${JSON.stringify(selectorOf(key))}`).join(' ')
+  const including = {
+    message: `a standby would lack ${keys.map(itemText).join(', ')}`,
+    remedy: `copy that into the pool with ${flags}. To leave a media library on its host, use --standby-exclude instead`,
+    amendment: adding('--standby-include', ...keys.map(selectorOf)),
+  }
+  const excluding = [...reasons].map(([key, reason]) => ({
+    message: `a standby would lack ${itemText(key)}, which ${reason}`,
+    remedy: `leave it on its host with --standby-exclude ${JSON.stringify(selectorOf(key))}, or list it under x-constellation as shared if all hosts see the same files`,
+    amendment: {
+      ...adding('--standby-exclude', selectorOf(key)),
+      caveat: `the standby takes over without ${itemText(key)}, and backups omit it`,
+    },
+  }))
+  return keys.length === 0 ? excluding : [including, ...excluding]
+}
+
+/** Refuses an item that stops being disposable or shared, if the holder could not copy its data into the pool. */
+function requireCarriable(project: Project, key: string): void {
+  const { name, rollout } = project
+  const history = historyOf(project)
+  const origin = originsOf(liveVersions(project).at(-1)?.shape.data ?? [], history).get(key)
+  const twice = `deploy the running version of "${name}" with --no-standby, and then this one with --standby`
+  const near = history.running.find((old) => old.scope !== 'local' && areOverlapping(old.key, key))
+  if (near !== undefined && !history.running.some((old) => old.key === key))
+    throw refused(`${itemText(key)} would lack what ${itemText(near.key)} has outside the pool; ${twice}`)
+  if (origin?.kind !== 'declared') return
+  if (origin.item.scope === 'excluded')
+    throw refused(`${itemText(key)} is excluded from the present pool`, twice)
+  if (origin.item.volume?.hasDriver)
+    throw refused(
+      `${itemText(key)} has had a driver, so its data cannot be copied into the pool; ${origin.item.scope === 'shared' ? twice : 'give it another key, and it begins empty'}`,
+    )
+  if (rollout !== null && rollout.strategy.kind !== 'rolling')
+    throw refused(
+      `${itemText(key)} is copied into the pool while its services are stopped, so two versions cannot run side by side`,
+      `leave out --${rollout.strategy.kind}`,
+    )
+}
+
+/** Refuses several copies for a project with a standby. @throws ProjectError `PRJ_REFUSED` */
+export function requireOneCopy({ placement, rollout }: Project): void {
+  if ((rollout?.placementAfter ?? placement).copies.max > 1)
+    throw refused(
+      'a project with a standby runs as one copy',
+      'use --copies 1, and name the second host with --standby-on',
+    )
+}
