@@ -11,7 +11,7 @@ import {
   reliesOnMainPort,
   routesHost,
 } from '../spec/routes/own-labels.ts'
-import { webPorts } from '../spec/routes/web-ports.ts'
+import { HTTPS_PORT, webPorts } from '../spec/routes/web-ports.ts'
 import type { DomainWish } from '../spec/settings/domain.ts'
 import { likeliestWebPort } from './guessing.ts'
 import { networkOwnerOf } from './publishing.ts'
@@ -31,7 +31,8 @@ export function resolveDomain(
 ): DomainRoute | Remark {
   const route = targetOf(wish, before, services)
   const result = 'message' in route ? route : withOwnLabels(route, services)
-  if (!('message' in result) || before === undefined) return result
+  if (!('message' in result)) return withPassedTls(result, before)
+  if (before === undefined) return result
   return { ...result, remedy: `${result.remedy}; --remove-domain ${wish.name} drops the domain` }
 }
 
@@ -101,6 +102,14 @@ function targetOf(
     port: first.port,
     ...(named === undefined && { isPortChosen: true }),
   }
+}
+
+/** A route that has sent plain HTTP to port 443 so far goes on with that, and so does one whose labels say how to reach the port. */
+function withPassedTls(route: DomainRoute, before: DomainRoute | undefined): DomainRoute {
+  const wasPlain = before?.port === HTTPS_PORT && before.passesTls === undefined
+  return route.port === HTTPS_PORT && route.balancer === undefined && !wasPlain
+    ? { ...route, passesTls: true }
+    : route
 }
 
 function mentions({ ports, exposed }: LoadedService, port: number): boolean {

@@ -45,6 +45,8 @@ export const NOTE_KINDS = {
   'older-member': 'once',
   'once-restarts': 'once',
   'own-address': 'once',
+  'own-proxy': 'once',
+  'passed-tls': 'once',
   'plain-compose': 'always',
   'plain-http': 'once',
   'pool-risk': 'data',

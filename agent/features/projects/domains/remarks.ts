@@ -1,11 +1,6 @@
 /* What the plan of a deploy says about its domains. */
 
-import {
-  bindingsOf,
-  isOpen,
-  publisherOf,
-  takesEntryPort,
-} from '../../../../providers/projects/domains/publishing.ts'
+import { bindingsOf, isOpen, publisherOf } from '../../../../providers/projects/domains/publishing.ts'
 import {
   type DomainRoute,
   portText,
@@ -18,6 +13,7 @@ import type { Remarks } from '../../../../providers/projects/spec/remark.ts'
 import { TLS_PORTS } from '../../../../providers/projects/spec/routes/web-ports.ts'
 import { isFixed } from '../../../../providers/projects/spec/shape.ts'
 import type { DeployPlan } from '../api/deploy/answers.ts'
+import { checkOwnProxies } from './own-proxy.ts'
 import type { DomainSurvey } from './survey.ts'
 
 const TUNNELS_ON = '`sudo constellation settings set providers.reach.tunnels true`'
@@ -44,14 +40,7 @@ export function checkRoutedPorts(
         subject: `port ${published ?? port} of "${service}"`,
       })
   }
-  // After --no-unpublish the user knows better, as when Traefik runs on other hosts or ports.
-  const rivals = routing.unpublish === false ? [] : routed.flatMap(bindingsOf).filter(takesEntryPort)
-  for (const { service, published, where } of rivals)
-    remarks.refuse(
-      where,
-      `"${service}" publishes port ${published}, which Traefik needs for the domains`,
-      `if it only adds HTTPS, remove the service and route to the application behind it. If it also serves plain HTTP, use --domain NAME=${service}:PORT --unpublish. If its hosts have no Traefik, add --no-unpublish`,
-    )
+  checkOwnProxies(routing, { written, routed }, remarks)
   for (const route of routing.domains) {
     const { where, labels, ports, networkMode } = routed.find(
       ({ name }) => name === route.service,
@@ -67,7 +56,14 @@ export function checkRoutedPorts(
         `no Traefik could reach ${target}: it is not published to other hosts and gets no tunnel`,
         `publish it, or turn tunnels on: ${TUNNELS_ON}`,
       )
-    if (TLS_PORTS.has(route.port) && route.balancer === undefined)
+    if (route.passesTls)
+      remarks.note(
+        where,
+        `Traefik passes the TLS of ${route.name} through to ${target}`,
+        `the service needs its own certificate, does not see the addresses of visitors, and gets nothing from port 80, not even an HTTP challenge`,
+        { kind: 'passed-tls', subject: route.name },
+      )
+    else if (TLS_PORTS.has(route.port) && route.balancer === undefined)
       remarks.note(
         where,
         `Traefik sends plain HTTP to ${target}`,
@@ -155,7 +151,7 @@ export function plannedDomains(
       'run `sudo constellation setup --traefik` on the hosts that visitors reach',
       { kind: 'no-traefik' },
     )
-  return domains.map(({ name, service, port }) => {
+  return domains.map(({ name, service, port, passesTls }) => {
     const { routedBy = null, whyNoHttps = null } = names.get(name) ?? {}
     // A rival that came later must not block the updates of the project.
     const isKept = before?.domains.some((each) => each.name === name)
@@ -167,6 +163,7 @@ export function plannedDomains(
       if (isKept) remarks.note('', message, remedy, { kind: 'domain-taken' })
       else remarks.refuse('', message, remedy)
     }
+    if (passesTls) return { name, service, port, url: `https://${name}/` }
     if (whyNoHttps !== null) remarks.note('', whyNoHttps, '', { kind: 'no-https' })
     return { name, service, port, url: `${whyNoHttps === null ? 'https' : 'http'}://${name}/` }
   })

@@ -13,17 +13,28 @@ export function routeLabels(
   const prefix = prefixOf(project, service, names)
   const labels: Record<string, string> = {}
   const routers: string[] = []
-  for (const { name, port, balancer } of domains.filter((each) => each.service === service)) {
+  for (const { name, port, balancer, passesTls } of domains.filter((each) => each.service === service)) {
     // One rule with all names would be long, and Traefik would prefer it to the rule of another service for one path.
     const router = `${prefix}-${hash('sha256', name).slice(0, 8)}`
+    if (passesTls) {
+      labels[`traefik.tcp.routers.${router}.rule`] = `HostSNI(\`${name}\`)`
+      labels[`traefik.tcp.routers.${router}.tls.passthrough`] = 'true'
+      labels[`traefik.tcp.routers.${router}.service`] = `${prefix}-${port}`
+      labels[`traefik.tcp.services.${prefix}-${port}.loadbalancer.server.port`] = String(port)
+      continue
+    }
     routers.push(router)
     labels[`traefik.http.routers.${router}.rule`] = `Host(\`${name}\`)`
     if (balancer !== '') labels[`traefik.http.routers.${router}.service`] = balancer ?? `${prefix}-${port}`
     if (balancer === undefined)
       labels[`traefik.http.services.${prefix}-${port}.loadbalancer.server.port`] = String(port)
   }
-  if (routers.length === 0) return {}
-  return { ...labels, 'traefik.enable': 'true', [DOMAIN_ROUTERS]: routers.join() }
+  if (Object.keys(labels).length === 0) return {}
+  return {
+    ...labels,
+    'traefik.enable': 'true',
+    ...(routers.length > 0 && { [DOMAIN_ROUTERS]: routers.join() }),
+  }
 }
 
 /** Lists the load balancers that `routeLabels` generates for a version. */

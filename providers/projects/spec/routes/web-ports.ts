@@ -1,3 +1,4 @@
+import { isLoopback } from '../../../../discovery/host-port.ts'
 import { type ComposePort, readPort } from '../../../compose/ports.ts'
 import type { Tree } from '../../../compose/tree.ts'
 import { fieldOf, itemsOf, scalarText } from '../../../compose/values.ts'
@@ -5,6 +6,8 @@ import type { ServicePort } from '../../model/routing.ts'
 import type { LoadedService } from '../load.ts'
 import { balancersOf, isHidden } from './own-labels.ts'
 
+/** A domain that leads to this port of a container has its TLS passed through. */
+export const HTTPS_PORT = 443
 /** Programs usually speak TLS on these ports, and a route sends plain HTTP. */
 export const TLS_PORTS: ReadonlySet<number> = new Set([443, 8443, 8920, 9443])
 /** The well-known ports of other protocols. Below 1024, all but 80 to 89 count as such. */
@@ -27,16 +30,35 @@ const BACKEND_IMAGE =
 /** A longer range is for media or for passive FTP. */
 const RANGE_PORTS_MAX = 4
 
-/** Returns the ports of these services that may serve a website. Ports under `expose` count only if no such port is published or routed. */
+/**
+ * Returns the ports of these services that may serve a website. Only the first of these kinds counts that has any: the HTTP port of a
+ * proxy, public ports, port 443 of the host, ports on loopback, ports under `expose`, and port 443 of a container.
+ */
 export function webPorts(services: readonly LoadedService[]): readonly ServicePort[] {
   const fronts = services.filter((each) => !BACKEND_IMAGE.test(each.image) && !isHidden(each))
   const among = (portsOf: (service: LoadedService) => readonly number[]): ServicePort[] =>
     fronts.flatMap((each) => [...new Set(portsOf(each))].map((port) => ({ service: each.name, port })))
-  const open = among((each) => {
-    const routed = [...balancersOf(each).keys()].filter((port) => port !== null)
-    return routed.length > 0 ? routed : publishedPorts(each).filter(mayBeWeb)
-  })
-  return open.length > 0 ? open : among((each) => exposedPorts(each).filter(mayBeWeb))
+  const published = (service: LoadedService, counts: (port: ComposePort) => boolean): number[] =>
+    publishedPorts(service)
+      .filter(counts)
+      .map(({ target }) => target)
+  const isPublic = ({ hostIp }: ComposePort): boolean => !isLoopback(hostIp)
+  const at = (service: LoadedService, port: number): number[] =>
+    published(service, (each) => isPublic(each) && each.published === port)
+  const routed = (service: LoadedService): number[] =>
+    [...balancersOf(service).keys()].filter((port) => port !== null)
+  const isHttps = (port: number): boolean => port === HTTPS_PORT
+  const kinds = [
+    among((each) =>
+      at(each, HTTPS_PORT).length > 0 && routed(each).length === 0 ? at(each, 80).filter(mayBeWeb) : [],
+    ),
+    among((each) => (routed(each).length > 0 ? routed(each) : published(each, isPublic).filter(mayBeWeb))),
+    among((each) => (exposedPorts(each).some(mayBeWeb) ? [] : at(each, HTTPS_PORT).filter(isHttps))),
+    among((each) => published(each, ({ target }) => mayBeWeb(target))),
+    among((each) => exposedPorts(each).filter(mayBeWeb)),
+    among((each) => published(each, isPublic).filter(isHttps)),
+  ]
+  return kinds.find((ports) => ports.length > 0) ?? []
 }
 
 /** Returns the ports of an entry of `ports`; none if it is wrong, which has a refusal of its own. */
@@ -45,11 +67,11 @@ export function portsIn(item: Tree): readonly ComposePort[] {
   return 'ports' in read ? read.ports : []
 }
 
-function publishedPorts({ tree }: LoadedService): readonly number[] {
+function publishedPorts({ tree }: LoadedService): readonly ComposePort[] {
   return itemsOf(fieldOf(tree, 'ports'))
     .map(portsIn)
     .flatMap((range) => (range.length > RANGE_PORTS_MAX ? [] : range))
-    .flatMap(({ protocol, target }) => (protocol === 'tcp' ? target : []))
+    .filter(({ protocol }) => protocol === 'tcp')
 }
 
 function exposedPorts({ tree, exposed }: LoadedService): readonly number[] {

@@ -2,6 +2,7 @@ import t from 'tap'
 import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
 import type { DeployPlan } from '../../../../../agent/features/projects/api/deploy/answers.ts'
 import { isolated } from '../../../../../providers/projects/spec/isolation.ts'
+import { routeLabels } from '../../../../../providers/projects/spec/routes/route-labels.ts'
 import { projectServer, requestOf } from '../api/server.ts'
 import { SHOP, SPLIT, splitSite } from '../groups/site.ts'
 
@@ -214,4 +215,65 @@ t.test('a name that the labels of the project serve already is left to them', as
   )
   t.match(verdictOf(await plan(file, adding(`${NAME}=web:80`))), /labels that route/)
   t.match(verdictOf(await plan(file, adding(NAME, { unpublish: true }))), /labels that route/)
+})
+
+t.test('a port on loopback counts only if there is no public one', async (t) => {
+  const { plan } = await projectServer(t)
+  const verdict = async (services: Record<string, object>) =>
+    verdictOf(await plan(fileOf(services), adding()))
+  t.equal(await verdict({ web: ports('3000:3000', '127.0.0.1:9090:9090', '[::1]:9091:9091') }), 'web:3000')
+  t.equal(await verdict({ web: ports('127.0.0.1:3000:3000'), api: { expose: [4000] } }), 'web:3000')
+  t.equal(await verdict({ web: ports('443:443', '127.0.0.1:2019:2019') }), 'web:443')
+})
+
+t.test('a proxy is told what to turn off, in the first refusal and in the plan', async (t) => {
+  const { plan } = await projectServer(t)
+  const advice = {
+    caddy: /Caddyfile/,
+    traefik: /"redirections"/,
+    nginx: /"listen 80"/,
+    other: /redirect loop/,
+  }
+  for (const [image, how] of Object.entries(advice)) {
+    const file = fileOf({ front: { image, ...ports('80:80', '443:443', '8080:8080') } })
+    const refused = await plan(file, adding())
+    t.match(refused.refusals, [{ remedy: how, amendment: { add: [{ option: '--unpublish' }] } }])
+    t.notMatch(verdictOf(refused), /remove the service/)
+    const accepted = await plan(file, adding(NAME, { unpublish: true }))
+    t.equal(verdictOf(accepted), 'front:80')
+    t.match(notesOf(accepted), how)
+  }
+  const web = { image: 'app', ...ports('3000:3000') }
+  t.match((await plan(fileOf({ web, front: ports('443:443') }), adding())).refusals, [
+    { amendment: { add: [{ value: `${NAME}=front:443` }, { option: '--unpublish' }] } },
+  ])
+  const beside = async (image: string) =>
+    notesOf(await plan(fileOf({ web, front: { image, network_mode: 'host' } }), adding()))
+  t.match(await beside('caddy'), /"front" looks like a proxy/)
+  t.notMatch(await beside('node-exporter'), /proxy/)
+})
+
+t.test('a service that has only port 443 gets its TLS passed through', async (t) => {
+  const { plan, run, record, world } = await projectServer(t)
+  const file = fileOf({ web: ports('443:443') })
+  t.match(
+    notesOf(await plan(file, adding())),
+    /passes the TLS of app.example.com through.*its own certificate/,
+  )
+  await run(requestOf(file, adding()))
+  const { routing, services } = record().versions[0].shape
+  t.match(services, [{ ports: [], isRouted: true }])
+  t.same(world.levels, [LEVEL.passedTls])
+  t.same(
+    Object.entries(routeLabels('shop', 'web', routing)).map((label) =>
+      label.join('=').replace(/-[\da-f]{8}/, ''),
+    ),
+    [
+      `traefik.tcp.routers.web-shop.rule=HostSNI(\`${NAME}\`)`,
+      'traefik.tcp.routers.web-shop.tls.passthrough=true',
+      'traefik.tcp.routers.web-shop.service=web-shop-443',
+      'traefik.tcp.services.web-shop-443.loadbalancer.server.port=443',
+      'traefik.enable=true',
+    ],
+  )
 })

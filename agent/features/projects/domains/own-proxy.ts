@@ -1,0 +1,104 @@
+/* What a plan says to a project that brings a proxy for ports 80 and 443, which Traefik needs for the domains. */
+
+import {
+  type Binding,
+  bindingsOf,
+  publisherOf,
+  takesEntryPort,
+} from '../../../../providers/projects/domains/publishing.ts'
+import { type Amendment, adding } from '../../../../providers/projects/model/amendment.ts'
+import type { DomainRoute, Routing } from '../../../../providers/projects/model/routing.ts'
+import type { LoadedService } from '../../../../providers/projects/spec/load.ts'
+import type { Remarks } from '../../../../providers/projects/spec/remark.ts'
+import { HTTPS_PORT } from '../../../../providers/projects/spec/routes/web-ports.ts'
+
+/** How each proxy is made to serve plain HTTP. The first entry counts that matches the image, or else the name of the service. */
+const PLAIN_HTTP: readonly (readonly [RegExp, string])[] = [
+  [/caddy/, 'in the Caddyfile, begin each site address with http://'],
+  [
+    /traefik/,
+    'remove "redirections" from its HTTP entry point, and attach its routers to that entry point without "tls"',
+  ],
+  [/nginx-proxy-manager/, 'switch off "Force SSL" for each proxy host'],
+  [/nginx-proxy/, 'set HTTPS_METHOD=nohttps'],
+  [/nginx|openresty|\bswag\b/, 'serve the site under "listen 80", without "return 301 https://"'],
+]
+const OTHER_PROXY = /haproxy|envoy|httpd|^(reverse.?)?proxy$/
+const ELSEWHERE = 'If its hosts have no Traefik, add --no-unpublish'
+
+/** Refuses each service that still publishes port 80 or 443, and says what to turn off in a proxy that a domain leads to. */
+export function checkOwnProxies(
+  routing: Routing,
+  { written, routed }: Readonly<Record<'written' | 'routed', readonly LoadedService[]>>,
+  remarks: Remarks,
+): void {
+  for (const service of written) {
+    const { name, where, networkMode } = service
+    const routes = routing.domains.filter((each) => publisherOf(each, written) === service)
+    const hasOwnTls =
+      bindingsOf(service).some(({ published }) => published === HTTPS_PORT) &&
+      routes.some(({ passesTls }) => !passesTls)
+    if (hasOwnTls)
+      remarks.note(where, `Traefik handles HTTPS, and sends plain HTTP to "${name}"`, turnOffText(service), {
+        kind: 'own-proxy',
+      })
+    // After --no-unpublish the user knows better, as when Traefik runs on other hosts or ports.
+    if (routing.unpublish === false) continue
+    if (networkMode === 'host' && isProxy(service))
+      remarks.note(
+        where,
+        `"${name}" looks like a proxy in the network of its host, where Traefik has ports 80 and 443`,
+        'let it listen on other ports, or it fails with "address already in use"',
+        { kind: 'own-proxy' },
+      )
+    const rivals = routed
+      .filter((each) => each.name === name)
+      .flatMap(bindingsOf)
+      .filter(takesEntryPort)
+    const [first] = rivals
+    if (first === undefined) continue
+    const ports = [...new Set(rivals.map(({ published }) => published))]
+    const message = `"${name}" publishes port ${ports.join(' and ')}, which Traefik needs for the domains`
+    if (routes.length === 0)
+      remarks.refuse(first.where, message, ...wayThrough(service, rivals, routing.domains))
+    else
+      remarks.refuse(
+        first.where,
+        message,
+        `add --unpublish${hasOwnTls ? `, and ${turnOffText(service)}` : ''}. ${ELSEWHERE}`,
+        adding('--unpublish'),
+      )
+  }
+}
+
+/** Returns the remedy for a proxy that no domain leads to. Only a domain whose port the user has not named is redirected unasked. */
+function wayThrough(
+  service: LoadedService,
+  rivals: readonly Binding[],
+  domains: readonly DomainRoute[],
+): [string, Amendment?] {
+  const { port } = rivals.find(({ published }) => published === 80) ?? (rivals[0] as Binding)
+  const only = domains.length === 1 ? domains[0] : undefined
+  const value = `${only?.name ?? 'NAME'}=${service.name}:${port}`
+  const remedy = `use --domain ${value} --unpublish${port === HTTPS_PORT ? '' : `, and ${turnOffText(service)}`}. If it only adds HTTPS, you can remove the service instead. ${ELSEWHERE}`
+  if (!only?.isPortChosen) return [remedy]
+  return [
+    remedy,
+    { drop: [{ option: '--domain' }], add: [{ option: '--domain', value }, { option: '--unpublish' }] },
+  ]
+}
+
+function turnOffText(service: LoadedService): string {
+  const how = plainHttpOf(service)
+  return `turn off its own certificates and its redirect to HTTPS, or visitors get a redirect loop${how ? `: ${how}` : ''}`
+}
+
+function plainHttpOf({ image, name }: LoadedService): string | undefined {
+  return [image, name].flatMap((text) => PLAIN_HTTP.filter(([pattern]) => pattern.test(text)))[0]?.[1]
+}
+
+function isProxy(service: LoadedService): boolean {
+  return (
+    plainHttpOf(service) !== undefined || [service.image, service.name].some((text) => OTHER_PROXY.test(text))
+  )
+}
