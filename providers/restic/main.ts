@@ -1,6 +1,7 @@
 /* The program of the helper containers, which work on the files of the host as root. It loads no library, so that it starts fast. */
 
 import { encodeError } from './errors.ts'
+import { compareFiles, editFiles } from './helper/edits.ts'
 import { listStored } from './helper/listing.ts'
 import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './helper/names.ts'
 import { lookAt, putInPlace } from './helper/place-files.ts'
@@ -11,7 +12,7 @@ import { completeSwap, createPaths, discardSwap, planSwap } from './helper/swaps
 const TASKS = {
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
   ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames },
-  ...{ surveyParts, lookAt, putInPlace, listStored },
+  ...{ surveyParts, lookAt, putInPlace, listStored, compareFiles, editFiles },
 }
 export type BackupHelperTasks = typeof TASKS
 

@@ -43,6 +43,8 @@ export const LEVEL = {
    * such a job, and an older host would run it again.
    */
   jobRules: 7,
+  /** It applies the edits of writable folders. An older host would report a version as ready without writing them. */
+  folderEdits: 7,
   /** It keeps colliding names apart. An older host would give its containers the shared names. */
   distinctNames: 7,
   /** It knows the addresses of projects. An older scheduler would choose a host that does not take the address. */

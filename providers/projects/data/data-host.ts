@@ -23,7 +23,7 @@ export interface DataHost {
    */
   readonly mayName?: (signal: AbortSignal) => Promise<boolean>
   /** The records, which tell who else uses a place. Without them, only containers count. */
-  readonly records?: Pick<ProjectStore, 'projects' | 'backups'>
+  readonly records?: Pick<ProjectStore, 'projects' | 'backups'> & Partial<Pick<ProjectStore, 'bundle'>>
   /** Loads the helper that renames data. A host without it must not have `mayName`. */
   readonly names?: () => NameHelper
   readonly takenNames?: TakenNames

@@ -1,6 +1,7 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { unlessStatus } from '../../docker/engine/refusals.ts'
+import type { EditOrder, EditResult } from '../../restic/file-edits.ts'
 import { splitKey } from '../model/data-keys.ts'
 import { modeOf } from '../model/mode.ts'
 import { hasPools, isPooled } from '../model/pooled.ts'
@@ -20,9 +21,18 @@ import { unblock } from './names/arrival.ts'
 import { isSetAside, leaving, vacateLeft } from './names/departure.ts'
 import { clearForEmptyStart, nameForNewItem } from './names/empty-start.ts'
 import { FolderLinks, poolFoldersOf } from './names/folder-links.ts'
+import { helperOf } from './names/renaming.ts'
 import { requireNoNestedLinks } from './nested-links.ts'
 import { historyOf } from './origins.ts'
-import { type DataLocations, holds, nestedPlace, shortHash, usualPlace, volumeLabels } from './places.ts'
+import {
+  type DataLocations,
+  EDITS_FOLDER,
+  holds,
+  nestedPlace,
+  shortHash,
+  usualPlace,
+  volumeLabels,
+} from './places.ts'
 import { demandCurrent, demandMounted, demandPresent, noData } from './presence.ts'
 import { removeData } from './removal.ts'
 import type { Borrowing, RunnerData, WriterReplacement } from './runner-data.ts'
@@ -33,6 +43,8 @@ import { requireLentData } from './standby/lending.ts'
 import type { Standbys } from './standby/standbys.ts'
 import { tarOf } from './tar.ts'
 import { witnessVolumes } from './witnesses.ts'
+
+const REPLICATION_MS = 30_000
 
 /** The data of projects on this host. Docker makes an empty volume or folder for each one that it misses, so this looks first. */
 export class LocalData implements RunnerData {
@@ -122,6 +134,28 @@ export class LocalData implements RunnerData {
       tarOf(posix.basename(path), content, owner),
       signal,
     )
+  }
+
+  async edit(
+    project: Project,
+    places: DataLocations,
+    order: Omit<EditOrder, 'roots' | 'journals'>,
+    signal: AbortSignal,
+  ): Promise<EditResult> {
+    const roots = Object.entries(places).flatMap(([key, place]) =>
+      key.startsWith('folder:') && 'path' in place ? [[splitKey(key).rest, place.path] as const] : [],
+    )
+    // In a pool, each snapshot has the journal that fits its files, so a standby can complete or undo an edit.
+    const journals = isPooled(project)
+      ? posix.join(this.#standbys().keeperOf(project).pool.files.path, 'live', EDITS_FOLDER)
+      : posix.join(this.#host.dataDir(), EDITS_FOLDER, project.name)
+    return helperOf(this.#host).edit({ ...order, roots: Object.fromEntries(roots), journals }, signal)
+  }
+
+  async replicate(project: Project, signal: AbortSignal): Promise<void> {
+    if (!isPooled(project) || project.standby.node === null) return
+    const limit = AbortSignal.timeout(REPLICATION_MS)
+    await this.#standbys().sendLastSnapshot(project.name, AbortSignal.any([signal, limit]))
   }
 
   async cgroupParentOf(project: Project, signal: AbortSignal): Promise<string | null> {

@@ -3,7 +3,13 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type Docker from 'dockerode'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
-import { isGeneratedName, itemText, shortName, splitKey } from '../model/data-keys.ts'
+import {
+  isGeneratedName,
+  isNamedForConfiguration,
+  itemText,
+  shortName,
+  splitKey,
+} from '../model/data-keys.ts'
 import type { DataPlace, Project } from '../model/project.ts'
 import type { DataItem } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
@@ -38,6 +44,9 @@ export function usualPlace(
 export function standInPlace(project: string, item: DataItem, dataDir: string): DataPlace {
   return usualPlace(project, item, dataDir, item.volume?.hasDriver ? 'excluded' : null)
 }
+
+/** Has the files that deploys have replaced, in `projects.data_dir` or in the subvolume of a pool. */
+export const EDITS_FOLDER = '.edits'
 
 /** The label of the volumes that the agent has created. Its value is the name of the project. */
 export const CREATED_LABEL = 'io.constellation.created-for'
@@ -118,7 +127,15 @@ export function leftBehindText(
   places: DataLocations,
 ): string {
   if (Object.keys(places).length === 0) return `${node} had no data`
-  return `the old data stay on ${node}, and \`constellation projects data ${partOf ?? name}\` lists them`
+  const keys = Object.keys(places)
+  const folders = keys.filter((key) => key.startsWith('folder:') && isNamedForConfiguration(key))
+  const left = [
+    ...(folders.length < keys.length ? ['the old data'] : []),
+    ...(folders.length > 0
+      ? [`your files of ${folders.map((key) => `./${splitKey(key).rest}`).join(', ')}`]
+      : []),
+  ]
+  return `${left.join(' and ')} stay on ${node}, and \`constellation projects data ${partOf ?? name}\` lists them`
 }
 
 /** Six hexadecimal digits. */

@@ -10,7 +10,7 @@ import { newestVersionAt, type ProjectMarks, placesOfMark } from './marks.ts'
 import { unblock } from './names/arrival.ts'
 import { forgetPool } from './names/hiding.ts'
 import { helperOf } from './names/renaming.ts'
-import { holds } from './places.ts'
+import { EDITS_FOLDER, holds } from './places.ts'
 import { deletePlace } from './settle.ts'
 
 /** Tells whether the user has agreed to the deletion of a place. Without a list, all that is the project's own may go. */
@@ -39,6 +39,7 @@ export async function removeData(host: DataHost, project: Project, signal: Abort
     else if (project.deletes !== undefined)
       log.warn({ project: name }, `${accountPlaceText(place)} of "${name}" stays, since ${sparedBecause}`)
   }
+  await host.storage.deletePath(host.dataDir(), posix.join(EDITS_FOLDER, name), signal)
   await freeNames(host, project, before, signal)
   const { places } = await inventoryOf(host, { name, record: project }, [], signal)
   const own = places.flatMap(({ place, foreignBecause, isOutside }) =>

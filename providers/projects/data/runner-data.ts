@@ -1,3 +1,4 @@
+import type { EditOrder, EditResult } from '../../restic/file-edits.ts'
 import type { DataPlace, Project } from '../model/project.ts'
 import type { Bundle, DataItem, FileOwner, Version } from '../model/version.ts'
 
@@ -47,6 +48,15 @@ export interface RunnerData {
    * @throws DockerError
    */
   writeAs(owner: FileOwner, path: string, content: Buffer, signal: AbortSignal): Promise<void>
+  /** Edits files in the folders at these locations, which `open` has checked. @throws ProjectError, ResticError, DockerError */
+  edit(
+    project: Project,
+    places: Readonly<Record<string, DataPlace>>,
+    order: Omit<EditOrder, 'roots' | 'journals'>,
+    signal: AbortSignal,
+  ): Promise<EditResult>
+  /** Waits a bounded time until the standby of a project, if it has one, has all writes so far. Never rejects. */
+  replicate(project: Project, signal: AbortSignal): Promise<void>
   /** Returns `Pool.cgroupParent` for a project whose data are in a pool; otherwise null. @throws DockerError */
   cgroupParentOf(project: Project, signal: AbortSignal): Promise<string | null>
   /** Deletes the data of a project that is `removed-with-data`. Its containers must be gone. @throws DockerError */

@@ -43,3 +43,8 @@ export function selects(selector: string, { key, volume }: Pick<DataItem, 'key' 
   if (key.startsWith('volume:')) return selector === own || selector === volume?.name
   return !key.startsWith('anonymous:') && selector.length <= own.length && areOverlapping(selector, own)
 }
+
+/** Tells whether a word of a path says that it holds configuration, as in `nginx/conf.d`. */
+export function isNamedForConfiguration(path: string): boolean {
+  return /(^|[-_./:])(conf|configs?|configuration|cfg|etc|settings)($|[-_./])/i.test(path)
+}

@@ -26,6 +26,32 @@ export interface RegistryLogin {
   readonly password: string
 }
 
+/** A file of a writable folder, as a user has last deployed it. */
+export interface DeployedFile {
+  readonly path: string
+  /** Null once the user has deleted it. */
+  readonly base64: string | null
+  /** The permission bits with which a host creates it. */
+  readonly mode: number
+  /** The id of the last edit that has written it. A host writes only the files in which two versions differ by this field. */
+  readonly edit?: string
+  /** That edit replaces the live file even if the application has changed it. */
+  readonly overwrites?: true
+  /** A deploy has created it, so a rollback may delete it. */
+  readonly isAdded?: true
+  /** It was seen only in the live folder. The application may have created it, so its absence elsewhere deletes nothing. */
+  readonly isFound?: true
+}
+
+/** A writable folder whose edits a deploy applies to the live data. */
+export interface DeployedFolder {
+  /** Of its data item. */
+  readonly key: string
+  readonly files: readonly DeployedFile[]
+  /** Its last edit, with the name of the bundle that the plan has compared it to. */
+  readonly edit?: { readonly id: string; readonly after: string }
+}
+
 /** All that a host needs to run a project. Any of it may be secret, so it is stored sealed and never shown. */
 export interface Bundle {
   /** The Compose files among `files`. Each is merged over those before it. The first lies in the folder of the project, as does `.env`. */
@@ -36,6 +62,8 @@ export interface Bundle {
   readonly logins: readonly RegistryLogin[]
   /** The read-only relative folders that are data, because the user has excluded them from a standby. */
   readonly unshipped?: readonly string[]
+  /** The agent adds this field when it plans the deploy. Absent if no folder is compared, and before 0.8.0. */
+  readonly writable?: readonly DeployedFolder[]
 }
 
 /** What a project that follows a source keeps of the caller's environment. It is stored sealed, too. */

@@ -187,14 +187,21 @@ async function run(
   await saved.change({ places: localPlaces(main) })
   onChange()
   const other = beside && second ? { ...(await open(second)), percent: beside.percent } : null
-  const update = new CopyUpdate(context, { main, beside: other, isRepair, tell, onChange })
-  await update.run(signal).catch((error) => {
+  const hasFolders = main.data.some(({ key }) => key.startsWith('folder:'))
+  const edits =
+    hasFolders && !isRepair
+      ? new (await import('./update/edits.ts')).FolderEdits(context, main.plan.version, main.places)
+      : undefined
+  const update = new CopyUpdate(context, { main, beside: other, edits, isRepair, tell, onChange })
+  await update.run(signal).catch(async (error) => {
     const { fence } = context.with
     // Without the lease, the guard may have killed the container, so the error does not count against the version.
     if (context.isLeaseRequired && fence.standing(context.name) !== 'may-run')
       throw new NotYet(fence.note(context.name))
+    if (isPermanent(error, signal)) await edits?.undo(signal)
     return giveUp(context, error, update.hasSwitched, signal)
   })
+  await edits?.replicate(signal)
   // Compose itself creates a volume that has a driver.
   if (main.data.some(({ key, scope }) => scope === 'local' && !(key in main.places)))
     await saved.change({ places: localPlaces(await open(first)) })
@@ -224,11 +231,15 @@ async function giveUp(
   hasSwitched: boolean,
   signal: AbortSignal,
 ): Promise<never> {
-  if (signal.aborted || isTransient(error) || error instanceof NoData) throw error
+  if (!isPermanent(error, signal)) throw error
   await restorePrevious(context, context.version(context.assignment?.version ?? 0), signal)
   const serves = Object.values(context.saved.now.containers).some(({ isKept }) => isKept)
   if (hasSwitched || !serves) await context.saved.change({ running: null })
   throw error
+}
+
+function isPermanent(error: unknown, signal: AbortSignal): boolean {
+  return !(signal.aborted || isTransient(error) || error instanceof NoData)
 }
 
 function localPlaces({ data, places }: OpenedVersion): OpenedVersion['places'] {

@@ -10,6 +10,9 @@ export const BOUNDS = {
   entries: 500,
 } as const
 
+/** What a deploy compares of all writable folders together. */
+export const WRITABLE_BOUNDS = { entries: 500, bytes: 768 << 10 } as const
+
 /** What to do about files that are too many or too large. */
 export const SHIP_LESS =
   'put large files into an image, or on the hosts and bind them by an absolute path; with a standby, --standby-exclude ./FOLDER leaves a folder on its host'

@@ -6,6 +6,7 @@
  * - `data`: as `always`, and the note is shown among the risks to data.
  */
 export const NOTE_KINDS = {
+  'absent-folder': 'once',
   'address-firewall': 'once',
   'address-hosts': 'once',
   'address-pools': 'always',
@@ -17,6 +18,7 @@ export const NOTE_KINDS = {
   'bound-address': 'once',
   'cluster-name': 'once',
   'data-change': 'data',
+  'differing-file': 'data',
   'docker-socket': 'once',
   'domain-ends': 'always',
   'domain-taken': 'once',
@@ -37,6 +39,7 @@ export const NOTE_KINDS = {
   'ipv4-only': 'once',
   'kept-host': 'once',
   'labelled-domain': 'once',
+  'live-folder': 'always',
   'missing-copies': 'always',
   ndots: 'once',
   'network-mode': 'once',
@@ -58,6 +61,7 @@ export const NOTE_KINDS = {
   'shared-name': 'once',
   'shipped-file': 'once',
   'short-of-memory': 'once',
+  'skipped-file': 'once',
   'source-bind': 'once',
   'standby-without-data': 'once',
   'start-period': 'once',
@@ -88,4 +92,9 @@ export interface NoteTopic {
 /** Tells when the short plan shows a note. A kind that this release does not know is never hidden. */
 export function showingOf({ kind = '' }: { readonly kind?: string }): (typeof NOTE_KINDS)[NoteKind] {
   return Object.hasOwn(NOTE_KINDS, kind) ? NOTE_KINDS[kind as NoteKind] : 'always'
+}
+
+/** Tells whether a note says that deployed files differ from those that the services have read, or may differ. */
+export function isAboutDifference({ kind = '' }: { readonly kind?: string }): boolean {
+  return ['absent-folder', 'differing-file', 'live-folder', 'skipped-file', 'unused-folder'].includes(kind)
 }

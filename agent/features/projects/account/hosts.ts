@@ -3,6 +3,7 @@ import type { DeletionOrder } from '../../../../providers/projects/data/account/
 import type { Intent } from '../../../../providers/projects/data/account/users.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { type DataPlace, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
+import type { FolderQuestion, FolderState } from '../../../../providers/restic/file-edits.ts'
 import type { StoredOnHost } from '../../../../providers/restic/helper/listing.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -29,6 +30,7 @@ export type AccountQuestion =
   | RefusalQuestion
   | { readonly kind: 'inventory'; readonly records: readonly string[]; readonly isMeasured: boolean }
   | { readonly kind: 'stored'; readonly targets: readonly string[] }
+  | { readonly kind: 'folders'; readonly folders: readonly FolderQuestion[] }
   | ({ readonly kind: 'delete' } & DeletionOrder)
 
 /** What the hosts have of some records. */
@@ -77,6 +79,16 @@ export class AccountHosts {
    */
   async stored(node: string, targets: readonly string[], signal: AbortSignal): Promise<StoredOnHost> {
     return (await this.#ask(node, { kind: 'stored', targets }, ASK_MS, signal)) as StoredOnHost
+  }
+
+  /** Returns the state of each folder, or null for a missing one. The list is empty if the host does not answer. Never rejects. */
+  async folderStates(
+    node: string,
+    folders: readonly FolderQuestion[],
+    signal: AbortSignal,
+  ): Promise<readonly (FolderState | null)[] | 'unsupported'> {
+    const answer = await this.#ask(node, { kind: 'folders', folders }, ASK_MS, signal).catch(() => null)
+    return answer === 'unsupported' || Array.isArray(answer) ? answer : []
   }
 
   /** Returns null also if the host does not answer: it checks again before it changes anything. Never rejects. */

@@ -50,6 +50,12 @@ export async function answerAccount(
         throw new ProjectError('PRJ_REFUSED', 'it runs Podman, or its agent runs in a container')
       return inventories.run(() => helper.run('listStored', [data.dataDir(), question.targets], signal))
     }
+    case 'folders': {
+      const helper = data.names?.()
+      return helper && (await helper.isAvailable(signal))
+        ? helper.compare(question.folders, signal)
+        : 'unsupported'
+    }
     case 'inventory': {
       const { host } = pools()
       const take = async (name: string) => {

@@ -41,7 +41,7 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   /** Looks at the routes, certificates and Traefiks that the domains of a project depend on. */
   surveyDomains(project: string, domains: readonly DomainRoute[], signal: AbortSignal): Promise<DomainSurvey>
   readonly pools: Pick<ClusterPools, 'inquire' | 'sight' | 'statusOf' | 'copyAgeOn' | 'deleteSnapshot'>
-  readonly accounts: Pick<AccountHosts, 'inventories' | 'stored' | 'refusal' | 'delete'>
+  readonly accounts: Pick<AccountHosts, 'inventories' | 'stored' | 'folderStates' | 'refusal' | 'delete'>
   readonly backups: BackupOperations
   readonly releases: ReleaseHosts
   /** The setting `projects.image_check`. */

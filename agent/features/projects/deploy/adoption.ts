@@ -132,15 +132,3 @@ export function surveyRemarks(
     note(`${node} also has data of "${name}"; they are kept, and not used`)
   return { refusals, notes }
 }
-
-/** Files in a writable folder stay with the caller, so the project would begin without them unless its hosts have that folder. */
-export function unshippedFolders(
-  { request, survey }: DeployInquiry,
-  project: Project | null,
-): readonly Refusal[] {
-  const homes = project?.homes ?? survey?.homes ?? []
-  return (request.filledFolders ?? [])
-    .filter(({ key }) => !project?.excluded?.some((each) => each.key === key && each.place !== undefined))
-    .filter(({ key }) => homes.length === 0 || !homes.every(({ places }) => Object.hasOwn(places, key)))
-    .map(({ where, message, remedy }) => ({ where: where || null, message, remedy }))
-}

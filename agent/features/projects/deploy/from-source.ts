@@ -37,7 +37,7 @@ export async function readRevision(
   signal: AbortSignal,
 ): Promise<RevisionDeploy> {
   const disk = await sources.open(source.name, revision.id, signal)
-  const { folder, bundle, filledFolders } = await collect(path, {
+  const { folder, bundle, filledFolders, writableFolders } = await collect(path, {
     disk,
     name,
     files,
@@ -47,7 +47,12 @@ export async function readRevision(
         .flatMap(excludedOf)
         .map(({ key }) => selectorOf(key)),
   })
-  const request = { bundle: { ...bundle, logins: given.logins }, filledFolders: [...filledFolders], strategy }
+  const request = {
+    bundle: { ...bundle, logins: given.logins },
+    filledFolders: [...filledFolders],
+    writableFolders: [...writableFolders],
+    strategy,
+  }
   if (build === undefined) return { request }
   const definitions = await definitionsOf({ name, folder, bundle }, given.variables)
   const builds = { definitions, contexts: revisionContexts(disk) }

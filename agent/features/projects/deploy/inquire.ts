@@ -21,6 +21,7 @@ import { analyseWithDomains } from '../domains/inquiry.ts'
 import { withClusterNetworks } from '../networks/plan.ts'
 import { withUnchangedImages } from '../updates/deploying.ts'
 import { inquireBackups } from './backups.ts'
+import { inquireEdits } from './edits/inquiry.ts'
 import type { FromSource } from './from-source.ts'
 import { inquireGroups, placesServices } from './groups/inquiry.ts'
 import { planOf } from './groups/plan.ts'
@@ -92,8 +93,8 @@ export async function inquire(
         }
       : null,
   }
-  const grouped = await inquireGroups(context, inquiry, signal)
-  const alike = running && (await differsOnlyInSettings(inquiry, running)) && { alike: current }
+  const grouped = await inquireEdits(context, await inquireGroups(context, inquiry, signal), signal)
+  const alike = running && (await differsOnlyInSettings(grouped, running)) && { alike: current }
   return inquireBackups(context, { ...grouped, ...alike }, () => planOf(context, grouped, '').answer, signal)
 }
 

@@ -11,6 +11,7 @@ import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/answers.ts'
 import type { DeclaredBackupsPlan } from '../backups/declared/order.ts'
 import type { RoutedAnalysis } from '../domains/inquiry.ts'
+import type { EditsInquiry } from './edits/inquiry.ts'
 import type { FromSource } from './from-source.ts'
 import type { ServiceOutline } from './outline.ts'
 import type { StandbyInquiry } from './standby-inquiry.ts'
@@ -41,6 +42,7 @@ export interface DeployInquiry {
   readonly addressUse?: string | null
   /** What hosts have against its mounts, or against the conversion of its data. */
   readonly hostRefusals?: readonly HostRefusal[]
+  readonly edits?: EditsInquiry
   /** Its services and why they stay together, if the new version is split and has this group. */
   readonly group?: FormedGroup | undefined
 }

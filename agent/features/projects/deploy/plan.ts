@@ -18,17 +18,12 @@ import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, PlanNote, Refusal } from '../api/deploy/answers.ts'
 import { withForwarding } from '../ports/deploying.ts'
 import { updateRemarks, withAutoUpdate } from '../updates/deploying.ts'
-import {
-  type PlanRemarks,
-  surveyRemarks,
-  unshippedFolders,
-  withFirstHosts,
-  withNewFolders,
-} from './adoption.ts'
+import { type PlanRemarks, surveyRemarks, withFirstHosts, withNewFolders } from './adoption.ts'
 import { backupGapAfter, withTargetsLast } from './backups.ts'
 import { hasHosts, refusalsOf } from './checks.ts'
+import { editNotes, editRefusals, plannedEdits } from './edits/remarks.ts'
 import { type DeployChange, dataEffects } from './effects.ts'
-import { unusedFolderNotes, withFolder } from './folders.ts'
+import { withFolder } from './folders.ts'
 import { dataRemarks, knownItems } from './image-volumes.ts'
 import { type DeployInquiry, storedBundle } from './inquiry.ts'
 import { memoryNotes } from './memory-notes.ts'
@@ -75,7 +70,7 @@ export function planOfRecord(
     ...refusalsOf(context, inquiry),
     ...('next' in made ? [] : made.refusals),
     // Only a host that runs projects can say that it has a folder.
-    ...(hasHosts(context) ? unshippedFolders(inquiry, change?.next ?? old) : []),
+    ...(hasHosts(context) ? editRefusals(context, inquiry, change?.next ?? old) : []),
     ...(remarks?.refusals ?? []),
     ...(inquiry.hostRefusals ?? []).flatMap(({ node, message }) =>
       change?.hosts.includes(node) ? { where: null, message, remedy: '' } : [],
@@ -237,7 +232,7 @@ function remarksOf(
     notes: [
       ...notesOnChecks(inquiry.analysis.checks, next.healthyWithinMs),
       ...found.notes,
-      ...unusedFolderNotes(inquiry.request, next, context.node),
+      ...editNotes(inquiry, next, context.node),
       ...data.notes,
       ...standby.notes,
       ...updates.notes,
@@ -260,6 +255,7 @@ function factsOf(
     survey === null
       ? []
       : [...survey.plain, ...survey.homes, inquiry.standby.found ?? []].flat().map(({ node }) => node)
+  const edits = plannedEdits(inquiry)
   const survival = change && survivalOf(inquiry, change, cluster)
   const [settings, losses] = change ? [settingChanges(change), lossesOf(inquiry, change)] : [[], []]
   return {
@@ -284,6 +280,7 @@ function factsOf(
       ...(pinned.doubts?.[image] && { doubt: pinned.doubts[image] }),
     })),
     data: change === null ? [] : dataEffects(inquiry, change),
+    ...(edits.length > 0 && { edits }),
     risks: change === null ? [] : poolRisks(inquiry, change),
     ...(survival && { survival }),
     ...(next?.autoUpdate && { autoUpdate: next.autoUpdate.window }),

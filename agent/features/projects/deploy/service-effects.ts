@@ -14,6 +14,7 @@ import { LINKED, whyStopsFirst } from '../../../../providers/projects/runner/upd
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { parallelismOf } from '../../../../providers/projects/schedule/parallelism.ts'
 import type { DeployPlan } from '../api/deploy/answers.ts'
+import { editedFolderOf } from './edits/remarks.ts'
 import type { DeployChange } from './effects.ts'
 import { declaredVolumes, knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
@@ -123,6 +124,7 @@ function obstacleOf(
     carried.some(({ scope, services }) => scope === 'local' && services.includes(name))
   )
     return 'its data must be at rest'
+  if (stopsFirst === null && editedFolderOf(inquiry, name)) return 'its files are written while it is stopped'
   const known = knownItems(inquiry, version)
   // A host refuses an image that has lost a VOLUME with data, so an image that no host has yet is taken to have the same ones.
   const stored = declaredVolumes(inquiry, version, name)
@@ -226,7 +228,7 @@ function whyChanged(
   name: string,
   { fingerprint, secrets }: ServiceOutline,
   running: Version,
-  { change: { version }, earlier, carried }: Replacing,
+  { inquiry, change: { version }, earlier, carried }: Replacing,
 ): string | null {
   if (running.number === version.number) return null
   const imageOf = (each: Version) => each.images[shapeOf(each, name)?.image ?? '']?.reference
@@ -236,6 +238,8 @@ function whyChanged(
   if (earlier?.get(name)?.fingerprint !== fingerprint) return 'its settings or files have changed'
   if (shapeOf(running, name)?.setsOwners !== shapeOf(version, name)?.setsOwners)
     return 'its secrets and configs get their owners and modes'
+  const edited = editedFolderOf(inquiry, name)
+  if (edited !== undefined) return `files in ${edited} have changed`
   if (secret !== undefined) return `the secret "${secret}" has changed`
   if (item !== undefined) return `${itemText(item.key)} is now ${item.scope}`
   return restartsWithOtherGroup(version.shape, name) ? 'it is tied to a service of another group' : null

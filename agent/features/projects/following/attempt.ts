@@ -11,6 +11,7 @@ import {
 } from '../../../../providers/projects/schedule/following.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import type { Refusal } from '../api/deploy/answers.ts'
 import { refusalText } from '../api/requests.ts'
 import { unlessWithoutPassword } from '../deploy/backups.ts'
 import { planOf } from '../deploy/groups/plan.ts'
@@ -23,6 +24,7 @@ import { examine } from './examine.ts'
 
 /** Refusals are stored in the record of the project, which must stay small. */
 const REFUSALS_KEPT = 5
+const CONFLICTS_KEPT = 20
 /** The pause between attempts while no host serves the files of a revision. The files may be sound, so the attempts never end. */
 const UNREAD_RETRY_MS = 15_000
 
@@ -113,5 +115,21 @@ function outcomeOf(
   } = unlessLosing(decision, `run \`${deployCommandOf(project, [])}\`, or take the change back`)
   if (plan.refusals.length === 0) return { project: next, groups, operations }
   const awaitsUser = decision.answer.refusals.length === 0
-  return refused(plan.refusals.map(refusalText), awaitsUser || analysis.refusals.length > 0)
+  return refused(
+    plan.refusals.map((each) => refusalText(withCommands(each, project, plan.refusals))),
+    awaitsUser || analysis.refusals.length > 0,
+  )
+}
+
+/** No command line adds the ways out of a conflict here. Each command settles the conflicts of all folders. */
+function withCommands(refusal: Refusal, project: Project, all: readonly Refusal[]): Refusal {
+  if (refusal.conflicts === undefined) return refusal
+  const paths = all.flatMap(({ conflicts = [] }) => conflicts).slice(0, CONFLICTS_KEPT)
+  const [keep, take] = ['--keep-live', '--overwrite'].map((option) =>
+    deployCommandOf(
+      project,
+      paths.flatMap((path) => [option, path]),
+    ),
+  )
+  return { ...refusal, remedy: `keep the application's with \`${keep}\`, or take yours with \`${take}\`` }
 }

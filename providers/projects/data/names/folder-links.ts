@@ -13,7 +13,7 @@ interface LinkOrder {
   readonly folder: string
   readonly links: readonly NameLink[]
   readonly versionAt: string
-  /** The names of the folders that are disposable or shared. A checkout often has those, and their files do not matter. */
+  /** The names of the folders that are disposable or shared, or whose edits a deploy applies. A checkout may have those. */
   readonly declared: readonly string[]
 }
 
@@ -34,9 +34,10 @@ export class FolderLinks {
   async link(project: Project, version: Version, places: DataLocations, signal: AbortSignal): Promise<void> {
     const folder = project.folders?.[this.#host.node]
     if (folder === undefined || version.shape.isolation) return
+    const compared = this.#host.records?.bundle?.(version.bundle)?.writable?.map(({ key }) => key) ?? []
     const declared = version.shape.data
       .filter(
-        ({ key, scope }) => scope !== 'local' && scope !== 'excluded' && splitKey(key).kind === 'folder',
+        ({ key, scope }) => (scope !== 'local' || compared.includes(key)) && scope !== 'excluded' && splitKey(key).kind === 'folder',
       )
       .map(({ key }) => posix.resolve(folder, splitKey(key).rest))
     const order = { folder, links: folderLinksOf(folder, places), versionAt: version.at, declared }

@@ -1,12 +1,16 @@
+import { randomUUID } from 'node:crypto'
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import type { CommandHelpersCollaborators, CommandHelpersOptions } from '../../../helpers/commands.ts'
 import { hostProgramsProblem } from '../../../helpers/host-programs.ts'
 import { HELPER_PATHS, mountOf } from '../../../helpers/mounts.ts'
+import type { EditOrder, EditResult, FolderQuestion, FolderState } from '../../../restic/file-edits.ts'
 import { BackupHelpers } from '../../../restic/helpers.ts'
 import type { BackupHelperTasks } from '../../../restic/main.ts'
 
 type NameTask = Extract<keyof BackupHelperTasks, `${string}Names`> | 'discardSwap' | 'listStored'
 
-/** Lists, renames, links and mounts files of the host as root, each time in a one-off container. `restic/helper/names.ts` has the tasks. */
+/** Lists, edits, renames, links and mounts files of the host as root, each time in a one-off container. `restic/helper/names.ts` has the tasks. */
 export class NameHelper {
   readonly #helpers: BackupHelpers
   readonly #engine: CommandHelpersCollaborators['engine']
@@ -41,7 +45,33 @@ export class NameHelper {
     return this.#helpers.resultOf(isMounting ? { ...command, mounts: [shared], isMounting } : command, signal)
   }
 
+  /** Returns the state of each folder; null for a missing one. @throws ResticError, DockerError */
+  compare(questions: readonly FolderQuestion[], signal: AbortSignal): Promise<(FolderState | null)[]> {
+    return this.#runWith('compareFiles', questions, signal)
+  }
+
+  /** Writes and deletes files of data folders. @throws ResticError, DockerError */
+  edit(order: EditOrder, signal: AbortSignal): Promise<EditResult> {
+    return this.#runWith('editFiles', order, signal)
+  }
+
   stop(): Promise<void> {
     return this.#helpers.stop()
+  }
+
+  /** Passes the input in a private file, because it may be secret, and too long for an argument. */
+  async #runWith<Result>(
+    task: 'compareFiles' | 'editFiles',
+    input: object,
+    signal: AbortSignal,
+  ): Promise<Result> {
+    await this.#helpers.prepare()
+    const file = join(this.#helpers.socketsFolder, randomUUID())
+    try {
+      await writeFile(file, JSON.stringify(input), { mode: 0o600 })
+      return await this.#helpers.resultOf<Result>(this.#helpers.commandFor(task, file), signal)
+    } finally {
+      await rm(file, { force: true })
+    }
   }
 }

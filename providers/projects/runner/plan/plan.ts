@@ -142,6 +142,9 @@ function servicePlan(name: string, service: ModelService, context: PlanContext):
       Object.keys(service.networks ?? {}).map((key) => model.networks?.[key]),
       needed.filter(({ restart }) => restart).map(({ plan }) => plan.inputs),
       shape.isJob || restartsWithOtherGroup(version.shape, name) ? version.number : null,
+      ...(sources.bundle.writable ?? []).flatMap(({ key, edit }) =>
+        edit && data.some((each) => each.key === key) ? edit.id : [],
+      ),
     ),
     replicas: shape.schedule ? 0 : (service.scale ?? replicas ?? 1),
     containerName: service.container_name ?? null,

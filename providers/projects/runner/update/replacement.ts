@@ -32,6 +32,8 @@ export interface UpdateProgress extends StopNotices {
   readonly outdated: ReadonlySet<string>
   /** The services whose containers this update has started. */
   readonly started: Set<string>
+  /** When the services that mount an edited folder were stopped. */
+  readonly stoppedAtMs: Map<string, number>
   /** The update only recreates what is missing from a copy that was ready before. */
   readonly isRepair: boolean
   readonly wasDown: (ms: number) => void
@@ -89,6 +91,7 @@ export class Replacement {
       return !isKept || (isFinished && container.exitCode !== 0 && !isRepair)
     })
     if (this.#onTrial.length === 0) return
+    this.#downSinceMs = this.#progress.stoppedAtMs.get(service.name) ?? null
     const old = this.#othersIn(all)
     const running = old.filter(({ isUp }) => isUp)
     this.#replaces = old.some((each) => context.tracked(each)?.isProven && !context.tracked(each)?.isFinished)

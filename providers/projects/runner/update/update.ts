@@ -10,6 +10,7 @@ import type { CopyContext } from '../copy-context.ts'
 import { removeNetworks, renewNetworks } from '../networks/networks.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
 import { dropPlain } from './cleanup.ts'
+import type { FolderEdits } from './edits.ts'
 import { forgetAddresses, noteAddresses, outdatedOf } from './neighbours.ts'
 import { awaitEarlyJobs, awaitOtherGroups } from './other-hosts.ts'
 import { Replacement, type UpdateProgress } from './replacement.ts'
@@ -27,6 +28,7 @@ export interface OpenedVersion {
 export interface UpdateTarget {
   readonly main: OpenedVersion
   readonly beside: (OpenedVersion & { readonly percent: number }) | null
+  readonly edits?: FolderEdits | undefined
   readonly isRepair: boolean
   readonly tell: (text: string) => void
   /** Called when `CopyContext.progress` has changed. */
@@ -77,6 +79,7 @@ export class CopyUpdate {
       wanted: new Set(),
       outdated: this.#outdated,
       started: new Set(),
+      stoppedAtMs: new Map(),
       drainCopy: (signal) => (this.#draining ??= this.#drainCopy(signal)),
       wasDown: (ms) => {
         this.downMs = Math.max(this.downMs ?? 0, Math.round(ms))
@@ -100,6 +103,7 @@ export class CopyUpdate {
     const stoppedMs = await renewNetworks(context, main.plan, this.#progress, signal)
     const before = await context.containers.list(signal)
     if (!isRepair) await noteAddresses(context, main.plan, before)
+    await this.#target.edits?.apply((users) => this.#stopForEdits(users, signal), signal)
     const failure = new AbortController()
     const trials = AbortSignal.any([signal, failure.signal])
     const names = new Set([main, beside].flatMap((each) => each?.plan.services.map(({ name }) => name) ?? []))
@@ -376,6 +380,14 @@ export class CopyUpdate {
       containers.filter((each) => this.#context.tracked(each)?.plainPolicy === undefined),
       signal,
     )
+  }
+
+  async #stopForEdits(containers: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    const { tell, drainCopy, stoppedAtMs } = this.#progress
+    tell('writing the edited files')
+    if (containers.length > 0) await drainCopy(signal)
+    for (const { service } of containers) stoppedAtMs.set(service, this.#context.with.timers.now())
+    await this.#context.stop(containers, signal)
   }
 
   async #drainCopy(signal: AbortSignal): Promise<void> {

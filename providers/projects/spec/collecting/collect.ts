@@ -15,6 +15,7 @@ import { dataFolders, isRelative, type Volume, volumesOf } from '../volumes.ts'
 import { discover } from './discover.ts'
 import { OWN_DISK, type ProjectDisk, refusal } from './disk.ts'
 import { FileGatherer, holdsFiles } from './gathering.ts'
+import { type OfferedFolder, offeredFolders } from './writable.ts'
 
 /** What the caller says besides the path. */
 export interface CollectOptions {
@@ -33,7 +34,7 @@ export interface CollectOptions {
   readonly disk?: ProjectDisk
 }
 
-/** A folder for data that has files on the caller's machine. They are not shipped, so the remark is a refusal unless a host has them. */
+/** A folder for data that has files on the caller's machine. The remark is a refusal unless a host has them, or the deploy copies them. */
 export interface FilledFolder extends Remark {
   /** Of its data item. */
   readonly key: string
@@ -48,6 +49,7 @@ export interface Collected {
   readonly folder: string
   readonly bundle: BundleFiles
   readonly filledFolders: readonly FilledFolder[]
+  readonly writableFolders: readonly OfferedFolder[]
   /** For the plan: what only the caller's machine can tell. */
   readonly notes: readonly Remark[]
 }
@@ -122,14 +124,14 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
   }
   const excess = excessOf(bundle)
   if (excess !== null) throw refusal('', excess, SHIP_LESS)
-  const filledFolders = folders
-    .filter(({ source }) => !isOutside(source))
-    .flatMap((each) => filled(disk, each, folder) ?? [])
+  const inside = folders.filter(({ source }) => !isOutside(source))
+  const filledFolders = inside.flatMap((each) => filled(disk, each, folder) ?? [])
   return {
     name: options.name ?? loaded.project.name,
     folder,
     bundle,
     filledFolders,
+    writableFolders: await offeredFolders(disk, inside, folder),
     notes: notesOnModes(gathering, granted),
   }
 }

@@ -10,7 +10,8 @@ import { type DiskEntry, type ProjectDisk, refusal } from './disk.ts'
 
 /** Stands in a folder without files, since a bundle has only files. */
 const KEEP = '.keep'
-const PLACEHOLDERS = new Set([KEEP, '.gitkeep', '.gitignore', '.DS_Store'])
+/** The files that do not keep a folder from counting as empty. */
+export const PLACEHOLDERS: ReadonlySet<string> = new Set([KEEP, '.gitkeep', '.gitignore', '.DS_Store'])
 const EMPTY_FOLDERS_MAX = 100
 
 /** Gathers files of a disk, and stops as soon as they are too many. Paths are relative to the folder of the project. */

@@ -2,6 +2,7 @@ import { type Static, Type } from 'typebox'
 import type { BuildWish } from '../../../../../providers/projects/builds/wish.ts'
 import type { Amendment } from '../../../../../providers/projects/model/amendment.ts'
 import type { Bundle, ImageBuild } from '../../../../../providers/projects/model/version.ts'
+import type { OfferedFolder } from '../../../../../providers/projects/spec/collecting/writable.ts'
 import { SOURCE_NAME } from '../../../../../providers/sources/source.ts'
 import { nullable } from '../../../../http/base/schemas.ts'
 import { ProjectDetail } from '../answers.ts'
@@ -47,6 +48,29 @@ const BundleSchema = typed<Bundle>(
     exactly,
   ),
 )
+const OfferedFolderSchema = typed<OfferedFolder>(
+  Type.Object(
+    {
+      key: text('Of its data item'),
+      files: Type.Array(
+        Type.Object(
+          { path: Type.String(), base64: Type.String(), mode: Type.Integer({ minimum: 0, maximum: 0o777 }) },
+          exactly,
+        ),
+        { maxItems: 500 },
+      ),
+      skipped: Type.Array(text('A path that counts neither as a file nor as deleted'), { maxItems: 500 }),
+      isConfiguration: Type.Optional(flag('Compare it even if no earlier deploy has')),
+      identity: Type.Optional(
+        text('The boot id, the device and the inode, by which a host recognises its live folder'),
+      ),
+      unreadBecause: Type.Optional(text('Why it is not to be compared')),
+    },
+    exactly,
+  ),
+)
+const EditedPaths = (description: string) =>
+  Type.Array(Type.String({ minLength: 1, maxLength: 2048 }), { maxItems: 1000, description })
 const Hash = (description: string) => Type.String({ pattern: '^[0-9a-f]{64}$', description })
 const BuildSource = Hash('Of the context, the Dockerfile and the arguments')
 const BuildResults = typed<ImageBuild['results']>(
@@ -111,6 +135,7 @@ const Refusal = Type.Object({
   message: Type.String(),
   remedy: Type.String(),
   amendment: Type.Optional(AmendmentSchema),
+  conflicts: Type.Optional(Type.Array(text('A file that `keepLive` or `overwrite` must name'))),
 })
 export type Refusal = Static<typeof Refusal>
 
@@ -181,6 +206,10 @@ const DEPLOY_OPTIONS = {
     }),
   ),
   healthyWithinMs: Type.Optional(Type.Integer({ minimum: 1_000, maximum: 86_400_000 })),
+  keepLive: Type.Optional(EditedPaths('Files or folders, such as ./conf/app.ini, whose live state stays')),
+  overwrite: Type.Optional(
+    EditedPaths('Files or folders that are written even if the application has changed them'),
+  ),
   acceptLosses: Type.Optional(
     flag('Carry out a plan that has `losses`. It counts only together with the confirmation of that plan'),
   ),
@@ -217,6 +246,13 @@ export const DeployRequest = Type.Object(
             "Folders that are bound writable and have files on the caller's side. Each is refused unless a host has it",
         },
       ),
+    ),
+    writableFolders: Type.Optional(
+      Type.Array(OfferedFolderSchema, {
+        maxItems: 500,
+        description:
+          'The files of those folders. Their edits since the last deploy are applied to the live data',
+      }),
     ),
     notes: Type.Optional(
       Type.Array(PlanNote, {
@@ -342,6 +378,17 @@ export const DeployPlan = Type.Object({
       text: text('Where it is or will be, and whether it ties the project to that host'),
       change: Type.Optional(text('What this deploy does with it, in a few words; absent if it stays')),
     }),
+  ),
+  edits: Type.Optional(
+    Type.Array(
+      Type.Object({
+        path: text('Such as ./conf/app.ini'),
+        change: Type.Enum(['added', 'changed', 'deleted']),
+      }),
+      {
+        description: 'The files that the hosts write or delete in the live data',
+      },
+    ),
   ),
   risks: Type.Optional(
     Type.Array(PlanRisk, {

@@ -112,6 +112,16 @@ export function deployCommand(io: CliIo): Command {
       '--keep-old',
       'switch all requests at once, and keep the old version running until `projects promote`',
     )
+    .option(
+      '--keep-live <path>',
+      "keep the application's state of this file or writable folder; repeatable",
+      repeated,
+    )
+    .option(
+      '--overwrite <path>',
+      'write your state of this file or writable folder over the live one; repeatable',
+      repeated,
+    )
     .option('-y, --yes', 'do not ask if a setting in the file deletes data or snapshots')
     .option('--no-restore', 'start a new project although its backup target has backups of it')
     .option('--dry-run', 'show the plan, and change nothing')

@@ -43,6 +43,7 @@ export function planLines(plan: DeployPlan): readonly string[] {
       'Data',
       plan.data.map(({ key, text }) => [dataName(key), text]),
     ),
+    ...section('Files', editLines(plan)),
     ...section(
       'Survives',
       ofEachGroup(plan, ({ survival }) => survival?.lines ?? []),
@@ -123,4 +124,19 @@ export function strategyText(strategy: Strategy): readonly string[] {
   return strategy.kind === 'keep-old'
     ? ['all requests switch at once; the old version runs on until you promote']
     : []
+}
+
+/** Lists the files that a deploy writes into the live data. */
+export function editLines({ edits = [], strategy }: DeployPlan): readonly string[] {
+  return [
+    ...[...Map.groupBy(edits, ({ change }) => change)].map(
+      ([change, files]) => `${change}: ${files.map(({ path }) => path).join(', ')}`,
+    ),
+    ...(edits.length > 0 && strategy.kind === 'canary'
+      ? ['they are written when the canary is promoted']
+      : []),
+    ...(edits.some(({ change }) => change !== 'added')
+      ? ['the host keeps the replaced files, and puts them back if the deploy fails']
+      : []),
+  ]
 }

@@ -6,7 +6,15 @@ import type { DeployPlan, PlanRisk } from '../../api/deploy/answers.ts'
 import { portLines } from '../../ports/lines.ts'
 import { shortDigests } from '../words.ts'
 import { noteLines, placed } from './note-lines.ts'
-import { groupRows, ofEachGroup, planLines, settingText, sourceRows, strategyText } from './plan.ts'
+import {
+  editLines,
+  groupRows,
+  ofEachGroup,
+  planLines,
+  settingText,
+  sourceRows,
+  strategyText,
+} from './plan.ts'
 
 type ServicePlan = DeployPlan['services'][number]
 
@@ -30,6 +38,7 @@ export function shortPlanLines(plan: DeployPlan): readonly string[] {
       plan.groups?.flatMap((group) => groupRows(group).slice(0, mayRegroup ? undefined : 1)) ?? [],
     ),
     ...section('Changes', changeLines(plan)),
+    ...section('Files', editLines(plan)),
     ...section('Settings', isImplied ? [] : filled(otherSettings.map(settingText), ';')),
     ...section(
       'Domains',

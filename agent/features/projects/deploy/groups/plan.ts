@@ -165,6 +165,7 @@ function joined(
     ...(losses.length > 0 && { losses }),
     images: all((plan) => plan.images),
     data: all((plan) => plan.data),
+    ...(plans.some(({ edits }) => edits) && { edits: all((plan) => plan.edits ?? []) }),
     risks: all((plan) => plan.risks ?? []),
     adopts: all((plan) => plan.adopts),
     notes: all((plan) => plan.notes),

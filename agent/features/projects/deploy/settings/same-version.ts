@@ -52,7 +52,7 @@ export function underVersion(whole: ProjectInquiry, version: Version): ProjectIn
 }
 
 /** The texts count besides their meaning, because Compose may see a difference that our reader does not. */
-function textsOf({ composeFiles, files, variables, logins }: Bundle): unknown {
+function textsOf({ composeFiles, files, variables, logins, writable }: Bundle): unknown {
   const contents = new Map(files.map(({ path, base64 }) => [path, base64]))
   const texts = composeFiles.flatMap((path, index) => {
     const whole = Buffer.from(contents.get(path) ?? '', 'base64')
@@ -61,7 +61,7 @@ function textsOf({ composeFiles, files, variables, logins }: Bundle): unknown {
     const text = `${whole}\n`.replace(EXPORTED_LINES, '').trim()
     return text === '' && index > 0 ? [] : [path, text]
   })
-  return [texts, files.filter(({ path }) => !composeFiles.includes(path)), variables, logins]
+  return [texts, files.filter(({ path }) => !composeFiles.includes(path)), variables, logins, writable]
 }
 
 /** `x-constellation` has more than settings, and the rest of a file can refer to its anchors. */

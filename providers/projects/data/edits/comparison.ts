@@ -1,0 +1,98 @@
+/* Compares each file of a writable folder three ways: as last deployed, as deployed now, and as the hosts have it. */
+
+import { hash } from 'node:crypto'
+import { type FileState, NOT_EDITABLE, stateOf } from '../../../restic/file-edits.ts'
+import { without } from '../../model/record.ts'
+import type { DeployedFile, DeployedFolder } from '../../model/version.ts'
+import { WRITABLE_BOUNDS } from '../../spec/bounds.ts'
+import type { OfferedFolder } from '../../spec/collecting/writable.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+
+/**
+ * What becomes of a file that is not the same everywhere. The first three are written. `kept`: the live file differs, and stays.
+ * `conflict`: the user must choose. `blocked`: as `conflict`, and what the host has there cannot be overwritten.
+ */
+export type Verdict = 'added' | 'changed' | 'deleted' | 'kept' | 'conflict' | 'blocked'
+
+export interface ComparisonFacts {
+  readonly offered: OfferedFolder
+  /** The folder in the last deploy; undefined if it was not compared then. */
+  readonly base: DeployedFolder | undefined
+  /** The name of the bundle of that deploy; empty before the first. */
+  readonly baseBundle: string
+  /** Returns the state of a file on each host. */
+  readonly liveOf: (path: string) => readonly FileState[]
+  readonly choiceOf: (path: string) => 'keep' | 'overwrite' | undefined
+}
+
+export interface Comparison {
+  /** What the new version stores. */
+  readonly folder: DeployedFolder
+  readonly verdicts: ReadonlyMap<string, Verdict>
+}
+
+/** Returns the paths of all files that a comparison asks the hosts about. */
+export function pathsIn(offered: OfferedFolder, base: DeployedFolder | undefined): string[] {
+  return [...new Set([...offered.files, ...(base?.files ?? [])].map(({ path }) => path))].sort()
+}
+
+/** Tells whether the hosts write or delete a file with this verdict. */
+export function isWritten(verdict: Verdict | undefined): verdict is 'added' | 'changed' | 'deleted' {
+  return verdict === 'added' || verdict === 'changed' || verdict === 'deleted'
+}
+
+/** Decides which files a deploy writes. If the user has changed none, the folder equals its base, so that no version is created. */
+export function compareFolder(facts: ComparisonFacts): Comparison {
+  const { offered, base, baseBundle } = facts
+  const results = pathsIn(offered, base).map((path) => compareFile(path, facts))
+  const written = results.filter(({ verdict }) => isWritten(verdict)).map(({ file }) => file)
+  const id = hash('sha256', JSON.stringify([baseBundle, written])).slice(0, 16)
+  const all = results.map(({ file }) => (written.includes(file) ? { ...file, edit: id } : file))
+  const forgotten = all
+    .filter(({ base64, edit }) => base64 === null && edit !== id)
+    .slice(WRITABLE_BOUNDS.entries)
+  const edit = written.length > 0 ? { id, after: baseBundle } : base?.edit
+  return {
+    folder: {
+      key: offered.key,
+      files: all.filter((file) => !forgotten.includes(file)),
+      ...(edit && { edit }),
+    },
+    verdicts: new Map(
+      results.flatMap(({ file, verdict }) => (verdict ? [[file.path, verdict] as const] : [])),
+    ),
+  }
+}
+
+function compareFile(
+  path: string,
+  { offered, base, liveOf, choiceOf }: ComparisonFacts,
+): { readonly file: DeployedFile; readonly verdict?: Verdict } {
+  const [old, mine] = [
+    base?.files.find((each) => each.path === path),
+    offered.files.find((each) => each.path === path),
+  ]
+  const [was, is, choice] = [stateOf(old?.base64), stateOf(mine?.base64), choiceOf(path)]
+  const others = liveOf(path).filter((state) => state !== is)
+  if (old !== undefined && mine === undefined) {
+    if (was === null || offered.skipped.some((each) => pathBelow(each, path) !== null)) return { file: old }
+    if (old.isFound && choice === undefined && others.length > 0) return { file: old, verdict: 'kept' }
+  }
+  const file: DeployedFile = {
+    ...(old && without(old, 'isFound')),
+    ...{ path, base64: mine?.base64 ?? null, mode: old?.mode ?? mine?.mode ?? 0o644 },
+  }
+  if (others.length === 0) return { file }
+  if (choice === 'keep' || (is === was && choice === undefined)) return { file, verdict: 'kept' }
+  if (others.includes(NOT_EDITABLE)) return { file, verdict: 'blocked' }
+  if (choice === undefined && others.some((state) => state !== was)) return { file, verdict: 'conflict' }
+  const isNew = liveOf(path).every((state) => state === null)
+  return {
+    file: {
+      ...without(file, 'overwrites'),
+      ...(choice && { overwrites: true as const }),
+      ...(isNew && old === undefined && { isAdded: true as const }),
+    },
+    verdict: is === null ? 'deleted' : isNew ? 'added' : 'changed',
+  }
+}

@@ -1,0 +1,120 @@
+/* Works out from the record which edits a host makes or takes back before it starts a version. */
+
+import { type EditOrder, type FileEdit, stateOf } from '../../../restic/file-edits.ts'
+import { splitKey } from '../../model/data-keys.ts'
+import type { Project } from '../../model/project.ts'
+import { versionOf } from '../../model/record.ts'
+import { snapshotsIn } from '../../model/snapshots.ts'
+import type { DeployedFolder, Version } from '../../model/version.ts'
+import { nestedPlace, shortHash } from '../places.ts'
+
+/** The start of a version on a host. */
+export interface VersionStart {
+  readonly project: Project
+  readonly node: string
+  readonly version: Version
+  /** The version that this host has run until now, if any. */
+  readonly running: number | null
+  /** Returns the compared folders of a version; none if its bundle cannot be read. */
+  readonly foldersOf: (version: Version) => readonly DeployedFolder[]
+}
+
+/** An order without the paths of the host. */
+export type DueEdits = Pick<EditOrder, 'undo' | 'journal' | 'edits'>
+
+/** Returns what gives the data the files of a version; null if they have them. */
+export function editsBefore(start: VersionStart): DueEdits | null {
+  const { project, version, foldersOf } = start
+  const { rollout } = project
+  const from = versionOfData(start)
+  const before = from === undefined ? [] : foldersOf(from)
+  const undo = project.versions
+    .filter(({ number }) => hasFailed(project, number) && number > (from?.number ?? 0))
+    .filter((each) => foldersOf(each).some(({ key, edit }) => edit?.id !== folderIn(before, key).edit?.id))
+    .map((each) => ({ journal: journalOf(start, each), isForced: each.number === rollout?.to }))
+    .reverse()
+  const edits = editsSince(start, from)
+  return undo.length + edits.length === 0 ? null : { undo, journal: journalOf(start, version), edits }
+}
+
+/** Returns what takes these edits back, after the start has failed. */
+export function undoing({ journal }: DueEdits): DueEdits {
+  return { undo: [{ journal, isForced: true }], journal, edits: [] }
+}
+
+/** Returns the version whose files the data have, once the edits of failed versions are taken back. */
+function versionOfData({ project, version, running }: VersionStart): Version | undefined {
+  const { rollout, move, standby, outcomes, versions } = project
+  const isComing = rollout?.to === version.number && rollout.replacedData === undefined
+  if (isComing && rollout.from === null) return undefined
+  const newest = running ?? (isComing ? rollout.from : null) ?? version.number
+  const [copy] = snapshotsIn([(move?.kind === 'takeover' && standby?.epochs.at(-1)?.base) || ''])
+  const isAfterCopy = (number: number): boolean =>
+    copy !== undefined && outcomes.some(({ of, atMs }) => of === number && atMs > copy.atMs)
+  return versions.findLast(
+    ({ number }) => number <= newest && !hasFailed(project, number) && !isAfterCopy(number),
+  )
+}
+
+/** The data may also have the files of any version after `from`, since the age of a standby's copy is known only roughly. */
+function editsSince(
+  { project, node, version, foldersOf }: VersionStart,
+  from: Version | undefined,
+): FileEdit[] {
+  const { rollout, versions, homes } = project
+  const { places = {} } = homes.find((home) => home.node === node) ?? {}
+  const between = versions.filter(
+    ({ number }) => number > (from?.number ?? 0) && number < version.number && !hasFailed(project, number),
+  )
+  const earlier = [from ? foldersOf(from) : [], ...(project.current === null ? [] : between.map(foldersOf))]
+  const replaced = versionOf(project, rollout?.from ?? null)
+  // Only the record of one group says that its rollout is a rollback.
+  const isRollback =
+    rollout?.isRollback ??
+    versions.some(({ number, bundle }) => bundle === version.bundle && number < (from?.number ?? 0))
+  const folders = foldersOf(version)
+  return version.shape.data.flatMap(({ key, scope }) => {
+    if (scope !== 'local') return []
+    const { files, edit: last } = folderIn(folders, key)
+    const isPlanned =
+      rollout?.to === version.number &&
+      !rollout.isRollback &&
+      (replaced === undefined || last?.after === replaced.bundle)
+    const pasts = earlier.map((each) => folderIn(each, key).files)
+    const pastOf = (path: string) => pasts.map((past) => past.find((each) => each.path === path))
+    const isNewHere = nestedPlace(key, places) === null
+    const written = files.filter(({ path, base64, edit, isFound }) =>
+      isNewHere ? base64 !== null && !isFound : pastOf(path).some((old) => old?.edit !== edit),
+    )
+    const added = (pasts.at(-1) ?? []).filter(
+      ({ path, isAdded }) => isRollback && isAdded && !files.some((each) => each.path === path),
+    )
+    return [...written, ...added.map((file) => ({ ...file, base64: null }))].map(
+      ({ path, base64, mode, edit, overwrites }): FileEdit => ({
+        ...{ folder: splitKey(key).rest, path, base64, mode },
+        expected: isNewHere ? [null] : pastOf(path).map((old) => stateOf(old?.base64)),
+        // Unless the plan of this rollout has listed the file, a change by the application wins.
+        otherwise:
+          isPlanned && edit !== undefined && edit === last?.id
+            ? overwrites
+              ? 'overwrite'
+              : 'refuse'
+            : 'keep',
+      }),
+    )
+  })
+}
+
+function hasFailed({ failed = [], rollout }: Project, number: number): boolean {
+  return failed.includes(number) || (rollout?.step === 'rolling-back' && rollout.to === number)
+}
+
+/** Numbers begin again after a removal, and `move --empty` gives the same version other data. */
+function journalOf({ project, node }: VersionStart, { number, at }: Version): string {
+  const { acceptedAt = '' } = project.homes.find((home) => home.node === node) ?? {}
+  return `${number}-${shortHash(acceptedAt > at ? acceptedAt : at)}`
+}
+
+function folderIn(folders: readonly DeployedFolder[], key: string): DeployedFolder {
+  return folders.find((each) => each.key === key) ?? { key, files: [] }
+}

@@ -1,0 +1,110 @@
+/* Puts the edits of writable folders into the data, while the services that mount them are stopped. */
+
+import { messageOf } from '../../../../runtime/errors.ts'
+import { abridged } from '../../../../runtime/text.ts'
+import { type DueEdits, editsBefore, undoing } from '../../data/edits/orders.ts'
+import type { DataLocations } from '../../data/places.ts'
+import { areOverlapping } from '../../model/data-keys.ts'
+import { ProjectError } from '../../model/errors.ts'
+import type { Version } from '../../model/version.ts'
+import type { ProjectContainer } from '../containers.ts'
+import type { CopyContext } from '../copy-context.ts'
+import { isTransient } from '../errors.ts'
+
+/** Stops containers, so that the supervisor does not start them again. */
+type Stop = (containers: readonly ProjectContainer[]) => Promise<void>
+
+const NAMED_MAX = 5
+
+/** The edits that are due at the start of one version. All methods throw DockerError, NotYet and the reason of the signal. */
+export class FolderEdits {
+  readonly #context: CopyContext
+  readonly #places: DataLocations
+  readonly #due: DueEdits | null
+  readonly #isRollingOut: boolean
+
+  constructor(context: CopyContext, version: Version, places: DataLocations) {
+    const { project, assignment, saved } = context
+    const node = assignment?.node ?? ''
+    const foldersOf = ({ bundle }: Version) => context.with.store.bundle(bundle)?.writable ?? []
+    this.#context = context
+    this.#places = { ...project.homes.find((home) => home.node === node)?.places, ...places }
+    this.#due = editsBefore({ project, node, version, running: saved.now.running, foldersOf })
+    this.#isRollingOut = project.rollout?.to === version.number
+  }
+
+  /** Makes the edits. Only a new version fails if that is impossible. @throws ProjectError, ResticError */
+  async apply(stop: Stop, signal: AbortSignal): Promise<void> {
+    if (this.#due === null) return
+    const done = this.#carryOut(this.#due, stop, signal)
+    await (this.#isRollingOut && this.#due.edits.length > 0 ? done : this.#ifPossible(done, signal))
+  }
+
+  /** Takes back the edits of a new version that has failed, so that the old containers never start with its files. */
+  async undo(signal: AbortSignal): Promise<void> {
+    if (this.#due === null || !this.#isRollingOut) return
+    const stop: Stop = (containers) => this.#context.stop(containers, signal)
+    await this.#ifPossible(this.#carryOut(undoing(this.#due), stop, signal), signal)
+  }
+
+  /** Waits a bounded time until the standby, if there is one, has the edits of a rollout. */
+  async replicate(signal: AbortSignal): Promise<void> {
+    const { project } = this.#context
+    if (this.#due !== null && project.rollout?.from != null && project.rollout.step !== 'preparing')
+      await this.#context.with.data.replicate(project, signal)
+  }
+
+  async #carryOut(due: DueEdits, stop: Stop, signal: AbortSignal): Promise<void> {
+    const context = this.#context
+    const active = (await context.containers.list(signal)).filter(
+      (each) => each.isUp || (context.tracked(each)?.isKept && !context.tracked(each)?.isFinished),
+    )
+    if (active.length > 0) {
+      const folders = await this.#write(due, true, signal)
+      if (folders.length === 0) return
+      const users = context.project.versions
+        .filter(
+          ({ number }) =>
+            number === context.assignment?.version ||
+            active.some((each) => context.tracked(each)?.version === number),
+        )
+        .flatMap(({ shape }) => shape.data)
+        .filter(({ key }) => folders.some((folder) => areOverlapping(key, `folder:${folder}`)))
+        .flatMap(({ services }) => services)
+      // Some programs save their settings when they stop, which would overwrite an earlier edit.
+      await stop(active.filter(({ service }) => users.includes(service)))
+    }
+    await this.#write(due, false, signal)
+  }
+
+  /** Returns the folders that change. */
+  async #write(due: DueEdits, isDryRun: boolean, signal: AbortSignal): Promise<readonly string[]> {
+    const context = this.#context
+    const { folders, conflicts } = await context.with.data.edit(
+      context.project,
+      this.#places,
+      { ...due, isDryRun },
+      signal,
+    )
+    if (conflicts.length === 0) return folders
+    const names = abridged(
+      conflicts.map(({ folder, path }) => `./${folder}/${path}`),
+      NAMED_MAX,
+    )
+    throw new ProjectError(
+      'PRJ_FAILED',
+      `the live folder has another ${names} than the plan expected; deploy again, and name that with --keep-live or --overwrite`,
+    )
+  }
+
+  async #ifPossible(work: Promise<void>, signal: AbortSignal): Promise<void> {
+    const {
+      name,
+      with: { log },
+    } = this.#context
+    await work.catch((error) => {
+      if (signal.aborted || isTransient(error)) throw error
+      log.warn({ project: name }, `the writable folders of "${name}" keep their files: ${messageOf(error)}`)
+    })
+  }
+}
