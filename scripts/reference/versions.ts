@@ -73,6 +73,11 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
     feature: 'domains whose TLS is passed through',
     when: 'a deploy with a new domain that leads to port 443',
   },
+  folderEdits: {
+    feature: 'edits of configuration',
+    when: 'a deploy with a writable folder that [is compared](../reference/projects/edits.md)',
+    meanwhile: 'The plan says that the folder is not compared',
+  },
   jobRules: {
     feature: 'jobs that run once in the cluster',
     when: 'a new version with a [job](../reference/projects/groups.md#jobs), such as a migration',

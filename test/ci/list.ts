@@ -62,6 +62,7 @@ export function allEntries(): readonly Entry[] {
     replay('includes'),
     replay('libraries'),
     replay('docker'),
+    replay('configuration'),
     replay('two-hosts', '--hosts', '2'),
   ]
 }

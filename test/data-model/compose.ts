@@ -24,6 +24,8 @@ export interface Spec {
   readonly mounts: readonly Mount[]
   /** The sources that `db` mounts at /library/0, /library/1 and so on, and that a standby excludes. They are no stores. */
   readonly libraries?: readonly string[]
+  /** The content of `conf/app.ini`. With it, `db` mounts `./conf`. */
+  readonly setting?: string
 }
 
 /** What stays the same in all files of a project. */
@@ -63,7 +65,7 @@ export function nameOf(project: Identity, { store, source }: Mount): Name | null
   return 'path' in source ? { path: source.path } : null
 }
 
-export function composeFile(project: Identity, { revision, mounts, libraries = [] }: Spec): string {
+export function composeFile(project: Identity, { revision, mounts, setting, libraries = [] }: Spec): string {
   const inLog = (file: string): string => file.replace(LOG_DIR, '/log')
   const hook = inLog(hookFile(project))
   const start = `trap exit TERM; echo /data/* /data/*/* /above/* /above/*/${INNER}/* >>${inLog(startsFile(project))}`
@@ -75,6 +77,7 @@ export function composeFile(project: Identity, { revision, mounts, libraries = [
       ...mounts.filter((mount) => mount.service === name).map(mountLine),
       ...(name === 'db' ? libraries.map((source, at) => `${source}:/library/${at}`) : []),
       `${LOG_DIR}:/log`,
+      ...(setting && name === 'db' ? ['./conf:/etc/app'] : []),
     ],
     ...more,
   })

@@ -25,6 +25,7 @@ export const RULES = [
   'backup',
   'file',
   'takeover',
+  'edits',
 ] as const
 export type Rule = (typeof RULES)[number]
 

@@ -2,6 +2,7 @@ import type { HostOperation, ProjectOperation } from '../operation.ts'
 import { ADVICE } from './advice.ts'
 import { BACKUPS } from './backups.ts'
 import { BY_HAND } from './by-hand.ts'
+import { CONFIGURATION } from './configuration.ts'
 import { CRASHES } from './crashes.ts'
 import { EDITS } from './edits.ts'
 import { FILES } from './files.ts'
@@ -17,6 +18,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
   ...BACKUPS,
   ...SETTINGS,
   ...FILES,
+  ...CONFIGURATION,
   ...BY_HAND,
   ...ADVICE,
 }

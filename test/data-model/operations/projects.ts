@@ -267,7 +267,8 @@ async function rejoin(play: Play, project: Project): Promise<boolean> {
   return true
 }
 
-function hook(play: Play, project: Project, hosts: readonly string[], script: string): Disposable {
+/** Has the services run a script at each start on these hosts. */
+export function hook(play: Play, project: Project, hosts: readonly string[], script: string): Disposable {
   const files = hosts.map((name) => onHost(play.cluster.host(name), hookFile(project)))
   for (const file of files) writeFileSync(file, `${script}\n`)
   return {

@@ -37,7 +37,10 @@ export class FolderLinks {
     const compared = this.#host.records?.bundle?.(version.bundle)?.writable?.map(({ key }) => key) ?? []
     const declared = version.shape.data
       .filter(
-        ({ key, scope }) => (scope !== 'local' || compared.includes(key)) && scope !== 'excluded' && splitKey(key).kind === 'folder',
+        ({ key, scope }) =>
+          (scope !== 'local' || compared.includes(key)) &&
+          scope !== 'excluded' &&
+          splitKey(key).kind === 'folder',
       )
       .map(({ key }) => posix.resolve(folder, splitKey(key).rest))
     const order = { folder, links: folderLinksOf(folder, places), versionAt: version.at, declared }

@@ -23,7 +23,7 @@ import type {
 import { type StrategyOptions, strategyOf } from '../../canary/options.ts'
 import type { ImageBuildOptions } from '../builds/builds.ts'
 import type { BuildInputs } from '../builds/inputs.ts'
-import { call, pathOf } from '../calls.ts'
+import { pathOf } from '../calls.ts'
 import { askToUnpublish, checkDomains, type DomainOptions } from '../domains/options.ts'
 import { groupIn } from '../groups.ts'
 import type { ByService } from '../values.ts'
@@ -36,6 +36,7 @@ import { confirmLosses, confirmPlan } from './confirm-plan.ts'
 import { planLines } from './plan.ts'
 import { answerRefusal } from './refusal.ts'
 import { shortPlanLines } from './short-plan.ts'
+import { sendDeploy, unchangedText } from './writable-folders.ts'
 
 const LASTING_KEYS = ['backup', 'standby', 'takeover', 'auto_update', 'healthy_within']
 
@@ -54,6 +55,8 @@ export interface DeployOptions
   readonly on?: ByService<HostSelector>
   readonly copies?: ByService<Placement['copies']>
   readonly ungroup?: boolean
+  readonly keepLive?: string[]
+  readonly overwrite?: string[]
   readonly yes?: boolean
   readonly cpu?: number
   readonly once?: boolean
@@ -114,7 +117,7 @@ async function firstPlan(
       : following(whole, { source: from, path, files: [...file], ...given({ buildOn }) })
   const url = from === undefined ? pathOf(name) : pathOf(name, 'source')
   const put = withBackupSteps(io, api, options, (json: DeployRequest | ProjectFollowRequest) =>
-    call<DeployAnswer>(api, url, { method: 'PUT', json }),
+    sendDeploy(api, url, json),
   )
   if (builds !== undefined) {
     const { buildImages } = await import('../builds/builds.ts')
@@ -180,7 +183,7 @@ async function deploy(
     linesOf,
   )
   if (project === null) throw new CliError('CLI_FAILED', 'the agent has answered only a plan')
-  if (plan.changesNothing) tell(['Nothing has changed since the last deploy.'])
+  if (plan.changesNothing) tell([unchangedText(plan)])
   const goal = goalOf(confirmed, project, (request.standby ?? options.standbyOn) !== undefined)
   await watchChange(
     io,
@@ -232,7 +235,7 @@ async function requestOf(
       ...(await excludesInForce(api, project)),
     ],
   })
-  const { name, folder, bundle, filledFolders, notes } = collected
+  const { name, folder, bundle, filledFolders, writableFolders, notes } = collected
   const options =
     from === undefined || flags.build
       ? flags
@@ -274,6 +277,7 @@ async function requestOf(
     // The agent would look for data in a folder of that name on its own host.
     ...(!api.isOverSsh && process.platform === 'linux' && { folder }),
     filledFolders: [...filledFolders],
+    ...(writableFolders.length > 0 && { writableFolders: [...writableFolders] }),
     placement: given({
       on: on?.get(''),
       copies: copies?.get(''),
@@ -289,6 +293,8 @@ async function requestOf(
     ...given({
       services,
       ungroup: options.ungroup,
+      keepLive: options.keepLive,
+      overwrite: options.overwrite,
       allowUnset: options.allowUnset,
       forward: options.forward,
       autoUpdate: options.autoUpdate,
@@ -314,7 +320,13 @@ async function excludesInForce(api: ApiClient, name: string): Promise<readonly s
 
 /** The agent reads the files of a source by itself, now and later, so it gets only what they take from here. */
 function following(
-  { bundle: { variables, logins }, folder: _, filledFolders: __, ...options }: DeployRequest,
+  {
+    bundle: { variables, logins },
+    folder: _,
+    filledFolders: __,
+    writableFolders: ___,
+    ...options
+  }: DeployRequest,
   where: Pick<ProjectFollowRequest, 'source' | 'path' | 'files' | 'buildOn'>,
 ): ProjectFollowRequest {
   return { ...where, variables, logins: [...logins], ...options }

@@ -13,6 +13,7 @@ import type { DeployCommandLine } from './command-line.ts'
 import { placed } from './note-lines.ts'
 import { refusalLines, refusedText } from './plan.ts'
 import { shortPlanLines } from './short-plan.ts'
+import { conflictLines } from './writable-folders.ts'
 
 const PLANS_MAX = 12
 
@@ -46,7 +47,10 @@ export async function answerRefusal(io: CliIo, refused: RefusedDeploy): Promise<
     ...refusalLines(remaining),
     `constellation: ${refusedText({ project: plan.project, refusals: causes })}`,
   ])
-  if (command === null) return null
+  if (command === null) {
+    io.note(conflictLines(remaining, (amendment) => line.amended(amendment).text(io.env, variables)))
+    return null
+  }
   const caveats = new Set(removed.flatMap(({ amendment }) => amendment?.caveat ?? []))
   if (variables.length > 0) caveats.add(`the command needs ${variables.join(', ')} in its environment again`)
   io.note([

@@ -128,7 +128,9 @@ function unshipped({ request, survey, edits }: DeployInquiry, project: Project |
   const homes = project?.homes ?? survey?.homes ?? []
   return (request.filledFolders ?? []).flatMap(({ key, where, message, remedy }): Refusal | [] => {
     const finding = edits?.findings.find((each) => each.key === key)
-    const isOnHosts = project?.excluded?.some((each) => each.key === key && each.place !== undefined) || (homes.length > 0 && homes.every(({ places }) => Object.hasOwn(places, key)))
+    const isOnHosts =
+      project?.excluded?.some((each) => each.key === key && each.place !== undefined) ||
+      (homes.length > 0 && homes.every(({ places }) => Object.hasOwn(places, key)))
     if (isOnHosts || finding?.kind === 'compared' || choiceOf(request, key, '') === 'keep') return []
     const caveat = `${shown(key)} counts as configuration, so this deploy and later ones copy its files to the host`
     const mayCopy = finding?.kind === 'unknown' && finding.hosts.length === 0

@@ -11,6 +11,7 @@ import { ProjectError } from '../../../../../providers/projects/model/errors.ts'
 import type { PoolReport } from '../../../../../providers/projects/model/standby.ts'
 import { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 import type { HostPair, Node } from '../../../../../providers/projects/schedule/cluster.ts'
+import { folderState } from '../../../../../providers/restic/helper/edits.ts'
 import { SourceError } from '../../../../../providers/sources/errors.ts'
 import { SourceRecords } from '../../../../../providers/sources/records.ts'
 import { Listeners } from '../../../../../runtime/listeners.ts'
@@ -177,6 +178,7 @@ export function projectsOver(client: ConsensusClient) {
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
     accounts: {
       inventories: async () => world.account,
+      folderStates: (_node, folders) => Promise.all(folders.map(folderState)),
       refusal: async (node, question) => world.refusal(node, question),
       delete: async (_entry, { id }) => void world.deleted.push(id),
     },

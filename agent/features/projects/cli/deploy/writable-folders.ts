@@ -1,0 +1,63 @@
+/* The part of `deploy` that concerns the edits of writable folders. */
+
+import { type Amendment, adding } from '../../../../../providers/projects/model/amendment.ts'
+import { without } from '../../../../../providers/projects/model/record.ts'
+import { isAboutDifference } from '../../../../../providers/projects/spec/note-kinds.ts'
+import { fieldsOf } from '../../../../../runtime/json.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type {
+  DeployAnswer,
+  DeployPlan,
+  DeployRequest,
+  ProjectFollowRequest,
+  Refusal,
+} from '../../api/deploy/answers.ts'
+import { call } from '../calls.ts'
+
+const OLDER_AGENT = {
+  where: null,
+  kind: 'unused-folder',
+  message: 'the agent runs a release before 0.8.0, so it copies no edits of writable folders to the hosts',
+}
+
+/** Sends the request of a deploy. An agent before 0.8.0 refuses the writable folders, and gets it again without them. @throws CliError */
+export async function sendDeploy(
+  api: ApiClient,
+  url: string,
+  json: DeployRequest | ProjectFollowRequest,
+): Promise<DeployAnswer> {
+  try {
+    return await call<DeployAnswer>(api, url, { method: 'PUT', json })
+  } catch (error) {
+    const isMalformed = error instanceof CliError && fieldsOf(error.cause).code === 'HTTP_BAD_REQUEST'
+    if (!isMalformed || !('bundle' in json) || json.writableFolders === undefined) throw error
+    const { plan, project } = await sendDeploy(api, url, without(json, 'writableFolders'))
+    // Only the plans of older agents have no risks.
+    if (plan.risks !== undefined) throw error
+    return { project, plan: { ...plan, notes: [...plan.notes, OLDER_AGENT] } }
+  }
+}
+
+/** Says that a deploy has nothing to do, without claiming that files are the same which are not. */
+export function unchangedText({ notes }: DeployPlan): string {
+  return notes.some(isAboutDifference)
+    ? 'There is nothing to deploy, but the services may not have all that is in the writable folders here; --verbose shows all notes.'
+    : 'Nothing has changed since the last deploy.'
+}
+
+/** Returns both ways out of the conflicts among these refusals, as complete commands. */
+export function conflictLines(
+  refusals: readonly Refusal[],
+  commandWith: (amendment: Amendment) => string,
+): readonly string[] {
+  const paths = refusals.flatMap(({ conflicts = [] }) => conflicts)
+  if (paths.length === 0) return []
+  return [
+    '',
+    "To keep the application's files:",
+    `  ${commandWith(adding('--keep-live', ...paths))}`,
+    'To replace them with yours:',
+    `  ${commandWith(adding('--overwrite', ...paths))}`,
+  ]
+}

@@ -1,0 +1,75 @@
+/* Edits of a writable folder that is not the live one. */
+
+import { writeFileSync } from 'node:fs'
+import { readOrEmpty } from '../../../runtime/read.ts'
+import { folderOf } from '../compose.ts'
+import type { Project } from '../model.ts'
+import { type ProjectOperation, when } from '../operation.ts'
+import { violation } from '../oracle.ts'
+import type { Play, Result } from '../play.ts'
+import { deploy, hook } from './projects.ts'
+
+const FILE = '/etc/app/app.ini'
+
+export const CONFIGURATION = {
+  /**
+   * `configure a plain|broken|keep-live|overwrite|same`. `same` only checks that the service has the file of its version. It is never
+   * drawn, because the restore of a snapshot brings another file on purpose.
+   */
+  configure: {
+    weight: ({ isDeployed, isStopped }) => when(isDeployed && !isStopped, 2),
+    draw(sketch, dice) {
+      sketch.versions++
+      return [dice.pick(['plain', 'broken', 'keep-live', 'overwrite'])]
+    },
+    async run(play, project, how) {
+      if (how === 'same') return expectLive(play, project, project.deployed?.setting)
+      const { cluster } = play
+      const [desk, folder] = [cluster.host(project.desk), `${folderOf(project)}/conf`]
+      // Releases before 0.8.0 have neither `--verbose` nor these edits.
+      if (!project.deployed || !project.mustRun || cluster.hasFullDisk || !cluster.hasVerboseDeploy)
+        return false
+      // A checkout replaces the product's link. A real folder may be the live one, as after plain Compose.
+      if (!(await play.shell(desk, `rm -f ${folder}; mkdir ${folder}`)).isDone) return false
+      await edit(play, project, how)
+      return play.shell(desk, `rm -r ${folder}`)
+    },
+  },
+} satisfies Record<string, ProjectOperation>
+
+async function edit(play: Play, project: Project, how: string): Promise<void> {
+  const deployWith = async (setting: string, flags = ''): Promise<Result> => {
+    await play.shell(play.cluster.host(project.desk), `printf ${setting} >${folderOf(project)}/conf/app.ini`)
+    play.edit(project, { setting })
+    return deploy(play, project, flags)
+  }
+  const [base, mine] = [project.deployed?.setting ?? 'first', `${how}-${play.outcomes.length}`]
+  if (!(await deployWith(base, '--overwrite ./conf')).isDone) return
+  await expectLive(play, project, base)
+  using _ = hook(play, project, play.cluster.names, `if grep -qs broken ${FILE}; then exit 1; fi`)
+  const hasConflict = how === 'keep-live' || how === 'overwrite'
+  if (hasConflict) {
+    writeFileSync(await liveFile(play, project), 'theirs')
+    const { isDone, text } = await deployWith(mine)
+    if (isDone || !text.includes(`--${how} ./conf/app.ini`))
+      play.report(violation('edits', 'unrefused', 'a conflict was not refused with its ways out'))
+    await expectLive(play, project, 'theirs')
+  }
+  await deployWith(mine, hasConflict ? `--${how} ./conf/app.ini` : '')
+  await play.check([])
+  await expectLive(play, project, { broken: base, 'keep-live': 'theirs' }[how] ?? mine)
+}
+
+async function expectLive(play: Play, project: Project, wanted: string | undefined): Promise<void> {
+  const found = readOrEmpty(await liveFile(play, project))
+  if (found !== wanted)
+    play.report(violation('edits', 'other-file', `${project.name} reads "${found}" instead of "${wanted}"`))
+}
+
+/** @throws Error if the service does not run */
+async function liveFile(play: Play, { name }: Project): Promise<string> {
+  const { running } = await play.watch.services()
+  const db = running.find(({ project, service }) => project === name && service === 'db')
+  if (db === undefined) throw new Error(`the service db of ${name} does not run`)
+  return db.root + FILE
+}
