@@ -77,7 +77,7 @@ Architecture: ${architecture}
 Maintainer: ${MAINTAINER}
 Installed-Size: ${kibibytes}
 Depends: libatomic1, libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 8), passwd
-Recommends: btrfs-progs, ca-certificates, git, iproute2, mount, openssh-client, restic, rsync
+Recommends: btrfs-progs, ca-certificates, git, iproute2, iptables, mount, openssh-client, restic, rsync
 Section: net
 Priority: optional
 Description: cluster agent for hosts without Kubernetes

@@ -60,6 +60,7 @@ export class LoadBalancer {
   readonly #check: IngressCheck
   readonly #routes: RoutesCheck
   readonly #ports: PortsCheck
+  readonly #blocksForwarding: () => boolean
   readonly #loop: Loop
   readonly #portsLoop: Loop
   readonly #addresses: readonly {
@@ -70,12 +71,17 @@ export class LoadBalancer {
   }[]
   readonly #crashHandover: CrashHandover | undefined
 
-  constructor(host: Host<LbConfig>, placement: Pick<IngressPlacement, 'succeeds'>) {
+  constructor(
+    host: Host<LbConfig>,
+    placement: Pick<IngressPlacement, 'succeeds'>,
+    blocksForwarding: () => boolean,
+  ) {
     const { node, client, leases, catalog, membership, clock, log } = host
     const lb = host.options()
     const publicDns = optionsOf(host.config(), PUBLIC_DNS_SETTINGS)
     const { now } = clock
     this.#with = host
+    this.#blocksForwarding = blocksForwarding
     this.override = new CheckOverride(now)
     this.#isOn = takesVisitors(host.config())
     this.#needsPublicAddress =
@@ -204,7 +210,7 @@ export class LoadBalancer {
   #hindrance(): Hindrance | null {
     const closed = this.#addresses.length > 0 ? this.#ports.closed : null
     if (closed?.isAll) return 'closed'
-    return this.#routes.problem?.state ?? (closed === null ? null : 'partly')
+    return this.#routes.problem?.state ?? (closed === null && !this.#blocksForwarding() ? null : 'partly')
   }
 
   /** Why visitors would not be served here; null if they would. */

@@ -29,7 +29,7 @@ export function setUp(host: Host<LbConfig>): void {
   host.onConfig(() => placement.configure(host.options()))
   for (const name of names)
     leases.define(name, { placement, ...(addresses.length > 0 && floatingAddressModule().LEASE_TIMES) })
-  const balancer = new LoadBalancer(host, placement)
+  const balancer = new LoadBalancer(host, placement, setUpForwarding(host))
   addOverrideRoute(host.routes, balancer.override)
   leases.annotate((lease) => balancer.describe(lease))
   // Visitors come to the holder only by a floating address or by public DNS.
@@ -51,7 +51,6 @@ export function setUp(host: Host<LbConfig>): void {
     (await import('./forecast.ts')).addressForecast(addresses, placement, leases.list()),
   )
   host.run('the load balancer', balancer, { handsOver: true })
-  setUpForwarding(host)
   if (addresses.length > 0) keepLeadershipApart(host, names)
 }
 

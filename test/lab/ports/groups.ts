@@ -1,6 +1,7 @@
 import type { Group } from '../projects/groups.ts'
 import { EDGES } from './edges.ts'
 import { FOLLOW } from './follow.ts'
+import { REDIRECT } from './redirect.ts'
 
 export const PORT_GROUPS: readonly Group[] = [
   {
@@ -14,5 +15,11 @@ export const PORT_GROUPS: readonly Group[] = [
     what: 'ports that others use, a drill, restarts of Docker and a lost quorum',
     isTimed: true,
     scenes: [EDGES],
+  },
+  {
+    name: 'ports-redirect',
+    what: 'local clients of a forwarded port, a closed firewall and a crash of the agent',
+    isTimed: true,
+    scenes: [REDIRECT],
   },
 ]

@@ -17,14 +17,18 @@ export const REDIRECT: Scene<ProjectSite> = {
     const events = new PortEvents(site, [dns])
     const localClients = async (): Promise<void> => {
       for (const network of ['host', 'bridge'])
-        await n2.must(`docker run --rm --network ${network} busybox:stable busybox nslookup -type=txt who.test ${FLOATING_ADDRESS} | grep other`)
+        await n2.must(
+          `docker run --rm --network ${network} busybox:stable busybox nslookup -type=txt who.test ${FLOATING_ADDRESS} | grep other`,
+        )
     }
     await dns.start()
     await events.check('no forwarded port', () => requireNoTrace(n2))
     await dns.deploy('--forward 53')
     for (const host of [n1, n3, n2]) {
       await events.moveAddress(host)
-      await events.check(`the address on ${host.name}`, () => dns.probes.steadily('answer').then(localClients))
+      await events.check(`the address on ${host.name}`, () =>
+        dns.probes.steadily('answer').then(localClients),
+      )
     }
     await events.armed()
     await events.play('a move away from the address', n3, () => events.moveProjects(n3))
@@ -32,11 +36,15 @@ export const REDIRECT: Scene<ProjectSite> = {
     await events.check('a closed firewall', async () => {
       await n2.must('ufw delete allow 8515/udp')
       await eventually('status names the firewall', async () =>
-        assert.match((await n3.run('constellation status')).out, /n2 cannot forward 53\/udp to "dns"/))
+        assert.match((await n3.run('constellation status')).out, /n2 cannot forward 53\/udp to "dns"/),
+      )
+      await dns.probes.steadily('answer')
+      assert.notEqual((await site.lab.holder()).name, n2.name)
     })
     await n2.must('constellation setup --open-ports')
     await events.check('an opened firewall', () => site.well())
     await events.check('a crash of the agent', async () => {
+      await events.moveAddress(n2)
       await n2.must('systemctl kill -s KILL constellation')
       await events.moveAddress(n1)
       await events.moveAddress(n2)
@@ -54,5 +62,9 @@ export const REDIRECT: Scene<ProjectSite> = {
 
 function requireNoTrace(host: Host): Promise<void> {
   return eventually(`${host.name} has no rule, route or listener for forwarded ports`, async () =>
-    assert.doesNotMatch(await host.must('iptables-nft-save && ip route show table local && ss -lntu'), /CONSTELLATION-FWD|247\.83\./))
+    assert.doesNotMatch(
+      await host.must('iptables-nft-save && ip route show table local && ss -lntu'),
+      /CONSTELLATION-FWD|247\.83\./,
+    ),
+  )
 }

@@ -55,6 +55,11 @@ export class OwnForwarding {
     await this.#redirect.remove()
   }
 
+  /** Tells whether the neighbours have found the firewall closed. */
+  isBlocked(): boolean {
+    return Object.values(this.#firewall).some(({ closed }) => closed !== null)
+  }
+
   /** Returns what the last look has found. */
   problems(): readonly PortProblem[] {
     const why = `its firewall blocks port ${this.#host.options().forwardPort}`

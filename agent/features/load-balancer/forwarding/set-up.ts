@@ -9,12 +9,15 @@ import type { OwnForwarding } from './own-forwarding.ts'
 const REPORT = 'forwarding'
 const RETRY_MS = 5000
 
-/** Makes the forwarded ports of projects answer at the floating addresses. The code for that is loaded with the first such port. */
-export function setUpForwarding(host: Host<LbConfig>): void {
+/**
+ * Makes the forwarded ports of projects answer at the floating addresses. The code for that is loaded with the first such port.
+ * The returned function tells whether the firewall of this host blocks them.
+ */
+export function setUpForwarding(host: Host<LbConfig>): () => boolean {
   const { addresses } = host.options()
   const mark = forwardingMark(runtimeDirectory(process.env) ?? host.config().dataDir)
   const hasLeftovers = existsSync(mark)
-  if (addresses.length === 0 && !hasLeftovers) return
+  if (addresses.length === 0 && !hasLeftovers) return () => false
   let own: OwnForwarding | undefined
   let cluster: ClusterObstacles | undefined
   const step = async (): Promise<number> => {
@@ -51,4 +54,5 @@ export function setUpForwarding(host: Host<LbConfig>): void {
       await Promise.all([own?.stop(), cluster?.stop()])
     },
   })
+  return () => own?.isBlocked() ?? false
 }
