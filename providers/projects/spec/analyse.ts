@@ -10,7 +10,7 @@ import { type CheckTimes, checkTimesOf } from './checks/health.ts'
 import { checkKeys } from './checks/keys.ts'
 import { checkLabels } from './checks/labels.ts'
 import { checkServices } from './checks/services.ts'
-import { checkVariables } from './checks/variables.ts'
+import { checkVariables, type UnsetPolicy } from './checks/variables.ts'
 import { dataOf } from './data.ts'
 import { type LoadedProject, load, remarkOf } from './load.ts'
 import { networksOf, type ProjectNetworks } from './networks.ts'
@@ -61,14 +61,14 @@ const NOTHING: Meaning = {
  * @param name of the project
  * @param targets where the cluster lets labels send Traefik
  * @param routing the domains to add to the files
- * @param allowsUnset as `--allow-unset`; files with settings decide that themselves
+ * @param unset what to do about unset variables; files with settings decide themselves whether those are allowed
  */
 export async function analyse(
   bundle: BundleFiles,
   name: string,
   targets?: TargetRules,
   routing?: Routing,
-  allowsUnset?: boolean,
+  unset?: UnsetPolicy,
 ): Promise<Analysis> {
   const remarks = new Remarks()
   let meaning = NOTHING
@@ -78,7 +78,7 @@ export async function analyse(
   else if (flaw !== null) remarks.refuse('', flaw, 'send the files as "constellation deploy" does')
   else {
     try {
-      meaning = await meaningOf(bundle, name, remarks, targets, routing, allowsUnset)
+      meaning = await meaningOf(bundle, name, remarks, targets, routing, unset)
     } catch (error) {
       if (!(error instanceof ComposeError)) throw error
       refuse(error, remarks)
@@ -93,14 +93,14 @@ async function meaningOf(
   remarks: Remarks,
   targets?: TargetRules,
   routing?: Routing,
-  isUnsetAllowed?: boolean,
+  unset?: UnsetPolicy,
 ): Promise<Meaning> {
   const shipped = new Shipped(bundle)
   const loaded = routedFiles(await loadBundle(bundle, name), routing)
   // The mistakes in the settings are reported further down, unless they only follow from an unset variable.
   const settings = declaredDeploy(loaded, new Remarks())
-  const allowsUnset = (settings ? settings.allowUnset?.value : isUnsetAllowed) === true
-  checkVariables(loaded, remarks, allowsUnset)
+  const allowsUnset = (settings ? settings.allowUnset?.value : unset?.isAllowed) === true
+  checkVariables(loaded, remarks, { ...unset, isAllowed: allowsUnset })
   for (const error of loaded.errors) refuse(error, remarks)
   checkKeys(loaded, remarks)
   const volumes = volumesOf(loaded, remarks)

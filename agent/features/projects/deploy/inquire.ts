@@ -30,8 +30,8 @@ import { withDistinctNames } from './names/distinct.ts'
 import { outlinesOf } from './outline.ts'
 import { contradictionsOf } from './settings/contradictions.ts'
 import { declaredRequest } from './settings/flags.ts'
-import { withHomeInForce } from './settings/home.ts'
 import { differsOnlyInSettings } from './settings/same-version.ts'
+import { withHomeInForce } from './settings/variables.ts'
 import { surveyFor } from './survey.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { routingOf, versionInForce } from '../../../../providers/projects/domains/claims.ts'
+import { routingOf } from '../../../../providers/projects/domains/claims.ts'
 import { portsToUnpublish } from '../../../../providers/projects/domains/publishing.ts'
 import { resolveDomain } from '../../../../providers/projects/domains/resolve.ts'
 import { DOMAINS_MAX, type Routing } from '../../../../providers/projects/model/routing.ts'
@@ -17,6 +17,7 @@ import { compareText } from '../../../../runtime/text.ts'
 import { badRequest } from '../../../http/base/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, DeployRequest } from '../api/deploy/answers.ts'
+import { unsetPolicyOf } from '../deploy/settings/variables.ts'
 import { checkRoutedPorts, noteRepublished, offerUnpublishing, plannedDomains } from './remarks.ts'
 
 /** The meaning of the files of a deploy together with its domains, and what the plan says about those. */
@@ -35,8 +36,8 @@ export async function analyseWithDomains(
   const old = context.store.projects.values.get(name)
   const before = routingOf(old)
   const remarks = new Remarks()
-  const allowsUnset = allowUnset ?? versionInForce(old)?.shape.allowsUnset
-  const read = (routing?: Routing) => analyse(bundle, name, context.targetRules(), routing, allowsUnset)
+  const unset = await unsetPolicyOf(context, name, allowUnset)
+  const read = (routing?: Routing) => analyse(bundle, name, context.targetRules(), routing, unset)
   const plain = await read()
   const declared = isolationOf(old) === undefined ? plain.declared : undefined
   const asked = declared ? domainsIn(declared) : flags

@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import { abridged } from '../../../../runtime/text.ts'
+import type { Variables } from '../../../compose/interpolate.ts'
 import type { Tree, UnsetVariable } from '../../../compose/tree.ts'
 import { fieldOf, writtenText } from '../../../compose/values.ts'
 import { type Amendment, adding } from '../../model/amendment.ts'
@@ -16,11 +17,19 @@ const ALLOW_UNSET: Amendment = {
     'with --allow-unset these variables are empty, even in a password or a path; set those that need a value in .env',
 }
 
-/** Refuses variables that are not set where it matters: Compose would put nothing in their place, also in paths and passwords. With `allowsUnset` it notes them. */
+/** How a deploy treats variables that are not set. */
+export interface UnsetPolicy {
+  /** They count as empty, and get a note in place of a refusal. */
+  readonly isAllowed: boolean
+  /** The variables of the running version. One that has lost its value was probably forgotten, and is refused in any case. */
+  readonly before?: Variables
+}
+
+/** Refuses variables that are not set where it matters: Compose would put nothing in their place, also in paths and passwords. */
 export function checkVariables(
   { project, services, unset }: LoadedProject,
   remarks: Remarks,
-  allowsUnset: boolean,
+  policy: UnsetPolicy,
 ): void {
   const idle = new Set(project.root === null ? [] : [...walk(project.root)].map(({ where }) => where))
   const tops = project.root?.kind === 'map' ? [...project.root.entries] : []
@@ -43,10 +52,15 @@ export function checkVariables(
     ...unset.filter(({ requirement }) => requirement),
     ...unset.filter(({ where, requirement }) => !requirement && !idle.has(where)),
   ]
-  const isAllowed = (each: UnsetVariable): boolean => allowsUnset && mayBeEmpty(each)
+  const lost = new Set(wanted.filter((each) => mayBeEmpty(each) && policy.before?.(each.name)))
+  // An option that is proposed for other variables would empty the lost ones too.
+  const amendment = lost.size === 0 ? ALLOW_UNSET : undefined
+  const isAllowed = (each: UnsetVariable): boolean => policy.isAllowed && mayBeEmpty(each) && !lost.has(each)
   for (const each of wanted) {
-    const report = isAllowed(each) ? noteUnset : refuseUnset
-    if (each.isInEnvFile || !named.has(each.name)) report(each, remarks)
+    if (!each.isInEnvFile && named.has(each.name)) continue
+    if (isAllowed(each)) noteUnset(each, remarks)
+    else if (lost.has(each)) refuseLost(each, remarks)
+    else refuseUnset(each, remarks, amendment)
     if (!each.isInEnvFile) named.add(each.name)
   }
   for (const each of wanted) if (!isAllowed(each)) remarks.settle(each.where)
@@ -76,7 +90,15 @@ function noteUnset({ name, where, isInEnvFile }: UnsetVariable, remarks: Remarks
   remarks.note(where, `${subject} is not set, and counts as empty`, '', { kind: 'unset-variable', subject })
 }
 
-function refuseUnset(variable: UnsetVariable, remarks: Remarks): void {
+function refuseLost({ name, where }: UnsetVariable, remarks: Remarks): void {
+  remarks.refuse(
+    where,
+    `the variable ${name} is not set, but has a value in the running version`,
+    `${SET_IT}; an empty value counts as set`,
+  )
+}
+
+function refuseUnset(variable: UnsetVariable, remarks: Remarks, amendment: Amendment | undefined): void {
   const { name, where, isInEnvFile, requirement } = variable
   const message = `the variable ${name} is not set`
   if (requirement) remarks.refuse(where, remarkOf(requirement).message, SET_IT)
@@ -86,7 +108,7 @@ function refuseUnset(variable: UnsetVariable, remarks: Remarks): void {
       where,
       'this value uses a variable that is not set',
       'if the $ belongs to the value, put the value in single quotes; else write the variable out',
-      mayBeEmpty(variable) ? ALLOW_UNSET : undefined,
+      mayBeEmpty(variable) ? amendment : undefined,
     )
   else if (OF_THE_USER.has(name)) remarks.refuse(where, message, WRITE_IN_FULL)
   else if (isReserved(name))
@@ -96,7 +118,7 @@ function refuseUnset(variable: UnsetVariable, remarks: Remarks): void {
       where,
       message,
       `${SET_IT}; or add --allow-unset if it may be empty, or write $$ for a dollar sign`,
-      ALLOW_UNSET,
+      amendment,
     )
 }
 

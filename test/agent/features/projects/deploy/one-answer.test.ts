@@ -18,6 +18,25 @@ t.test('each shape of a popular project is accepted by the printed command', asy
     [appWith(`network_mode: host, ${DATA}`), '--dry-run --standby', /a.example.com=app:PORT/],
     [`services: { app: { build: ., expose: [80], ${DATA} } }`, `${ASKED} --build`, /not been built/],
     [UNSET, `${ASKED} --allow-unset`, /ONE is not set\n.*TWO is not set\n[\s\S]*even in a password/],
+    [
+      appWith('expose: [80], volumes: ["/srv/a:/a", "/srv/b:/b"]'),
+      `${ASKED} --standby-include /srv/a --standby-include /srv/b`,
+      /"\/srv\/a", .*"\/srv\/b"/,
+    ],
+    [
+      appWith(
+        'expose: [80], volumes: ["one:/a", "two:/b"]',
+        'volumes: { one: { external: true }, two: { external: true } }',
+      ),
+      `${ASKED} --standby-include one --standby-include two`,
+      /"one", .*"two"/,
+    ],
+    [appWith(`ports: ["80:80", "443:443"], ${DATA}`), `${ASKED} --unpublish`, /redirect/],
+    [
+      appWith('expose: [80], volumes: ["~/conf:/conf"]'),
+      `${ASKED} --home /home/alice --standby-include /home/alice/conf`,
+      /below \/root/,
+    ],
     [appWith('expose: [80]'), '--dry-run --domain a.example.com', /leaves out the standby/],
   ]
   for (const [compose, expected, said] of shapes) {
@@ -28,11 +47,28 @@ t.test('each shape of a popular project is accepted by the printed command', asy
   t.equal(context.store.projects.values.size, 0)
 })
 
-t.test('a domain is given up only after all other causes are gone', async (t) => {
+t.test('causes that hide each other are listed at once', async (t) => {
   const { obey } = await refusedSite(t)
-  const { err, flags } = await obey(appWith('environment: [A=$ONE]'), ASKED)
-  t.equal(flags, '--dry-run --allow-unset')
-  t.match(err, /ONE is not set[\s\S]*no web port[\s\S]*no local data/)
+  const compose =
+    'services: { app: { build: ., user: "$UID", ports: ["3000:3000", "9090:9090", "443:443"], volumes: ["~/my conf:/c"] } }'
+  const { err, flags } = await obey(compose, ASKED)
+  for (const cause of ['UID', 'home folder', 'several ports', 'not been built', 'port 443', 'would lack'])
+    t.match(err, cause)
+  t.match(flags, /^--dry-run --standby .* --standby-include \/home\/alice\/my conf/)
+})
+
+t.test('a variable that has lost its value is empty only if this command says so', async (t) => {
+  const { deploy, settle, env } = await refusedSite(t)
+  env.ONE = 'hunter2'
+  await deploy(UNSET, '--detach --allow-unset')
+  await settle()
+  delete env.ONE
+  for (const flags of ['--json', '--json --no-allow-unset']) {
+    const { out, err } = await deploy(UNSET, `--dry-run ${flags}`)
+    t.match(err, 'ONE is not set, but has a value in the running version')
+    t.equal(JSON.parse(out).command, null)
+  }
+  t.match(await deploy(UNSET, '--dry-run --allow-unset'), { code: 0, out: /ONE is not set/ })
 })
 
 t.test('a second project on port 3000 gets --unpublish, but only if that frees the port', async (t) => {

@@ -1,10 +1,30 @@
+/* What a deploy takes from the variables of the version in force. */
+
 import { ComposeError } from '../../../../../providers/compose/errors.ts'
 import { versionInForce } from '../../../../../providers/projects/domains/claims.ts'
 import { loadBundle } from '../../../../../providers/projects/spec/analyse.ts'
+import type { UnsetPolicy } from '../../../../../providers/projects/spec/checks/variables.ts'
 import { Remarks } from '../../../../../providers/projects/spec/remark.ts'
 import { volumesOf } from '../../../../../providers/projects/spec/volumes.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployRequest } from '../../api/deploy/answers.ts'
+
+/** Returns how a deploy treats unset variables. Only an `--allow-unset` in the request itself lets a variable lose its value. */
+export async function unsetPolicyOf(
+  { store }: ProjectsContext,
+  name: string,
+  allowUnset: boolean | undefined,
+): Promise<UnsetPolicy> {
+  const version = versionInForce(store.projects.values.get(name))
+  const isAllowed = allowUnset ?? version?.shape.allowsUnset === true
+  const running = version && !allowUnset && store.bundle(version.bundle)
+  try {
+    return { isAllowed, ...(running && { before: (await loadBundle(running, name)).project.variables }) }
+  } catch (error) {
+    if (error instanceof ComposeError) return { isAllowed }
+    throw error
+  }
+}
 
 /** Gives files that need a home folder, and come without one, that of the version in force. So `~` means the same for every user of sudo. */
 export async function withHomeInForce(
