@@ -1,6 +1,5 @@
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { without } from '../../../../providers/projects/model/record.ts'
-import { ROLLING } from '../../../../providers/projects/schedule/versions.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { bodyOf } from '../../../http/base/api-requests.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
@@ -42,7 +41,7 @@ export function addFollowRoutes(routes: Routes, context: ProjectsContext): void 
           'PRJ_NOT_FOUND',
           `there is no source "${named}" with files; \`constellation files\` lists the sources`,
         )
-      const strategy = options.strategy ?? ROLLING
+      const strategy = options.strategy ?? { kind: 'rolling' as const }
       const build = options.builds && { build: buildOn === undefined ? {} : { on: buildOn } }
       const from = { source, revision, path, files, strategy, given: { variables, logins }, ...build }
       const { request: collected } = await readRevision(context, name, from, clientSignal(reply)).catch(

@@ -2,7 +2,7 @@
 
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { type PortCause, type PortFate, portFates } from '../../../../providers/projects/model/ports/fates.ts'
-import { overlaps } from '../../../../providers/projects/model/ports/ranges.ts'
+import { indexed } from '../../../../providers/projects/model/ports/ranges.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -53,11 +53,9 @@ export function portStandings(
     records,
     floating.map(({ address }) => address),
   ).map((fate) => ({ ...fate, owner: byName.get(fate.record) as Project }))
-  const open = fates.filter(({ boundTo }) => boundTo === undefined)
+  const openAt = indexed(fates.filter(({ boundTo }) => boundTo === undefined))
   return fates.map((fate) => {
-    const rivals = open.filter(
-      (each) => overlaps(each, fate) && projectOf(each.owner) !== projectOf(fate.owner),
-    )
+    const rivals = openAt(fate).filter((each) => projectOf(each.owner) !== projectOf(fate.owner))
     const passesBetweenGroups =
       fate.cause === 'taken' && !rivals.some(({ record }) => record === fate.takenBy)
     return {

@@ -5,7 +5,7 @@ import { isPublic } from '../../../node-facts/addresses.ts'
 import type { Project } from '../project.ts'
 import { versionOf } from '../record.ts'
 import { claimsOf } from './claims.ts'
-import { divided, overlaps, type PortRange, sizeOf } from './ranges.ts'
+import { divided, indexed, overlaps, type PortRange, sizeOf } from './ranges.ts'
 import { type OwnCause, type PortWish, portWishes } from './wishes.ts'
 
 /**
@@ -35,12 +35,25 @@ export interface ForwardedPort extends Pick<PortFate, 'service' | 'protocol' | '
   readonly port: number
 }
 
+/** Hosts ask again after each report about a copy, which changes no record. */
+let latest: { readonly inputs: readonly unknown[]; readonly fates: readonly PortFate[] } = {
+  inputs: [],
+  fates: [],
+}
+
 /**
  * Decides for each fixed port of each record at which floating addresses it is forwarded, or why it is not. No port is forwarded to two records.
  * @param addresses the setting `lb.address`
  */
 export function portFates(records: Iterable<Project>, addresses: readonly string[]): readonly PortFate[] {
   const all = [...records]
+  const inputs = [...all, ...addresses]
+  if (inputs.length !== latest.inputs.length || inputs.some((each, at) => each !== latest.inputs[at]))
+    latest = { inputs, fates: decided(all, addresses) }
+  return latest.fates
+}
+
+function decided(all: readonly Project[], addresses: readonly string[]): readonly PortFate[] {
   const queue = all
     .flatMap((record) =>
       claimsOf(record).map((claim) => ({ ...claim, record, isIdle: claim.cause !== null })),
@@ -52,9 +65,10 @@ export function portFates(records: Iterable<Project>, addresses: readonly string
         Number(isGivenUp(a.record, a)) - Number(isGivenUp(b.record, b)) ||
         compareText(a.record.name, b.record.name),
     )
+  const claimsOn = indexed(queue)
   const inner = addresses.filter((address) => !isPublic(address, 4))
   const fateOf = (record: Project, wish: PortWish): PortFate => {
-    const first = queue.find((claim) => overlaps(claim, wish))
+    const [first] = claimsOn(wish)
     const isTaken =
       first !== undefined &&
       first.record !== record &&
@@ -75,7 +89,7 @@ export function portFates(records: Iterable<Project>, addresses: readonly string
   }
   return all.flatMap((record) =>
     portWishes(record)
-      .flatMap((wish) => divided(wish, queue))
+      .flatMap((wish) => divided(wish, claimsOn(wish)))
       .map((wish) => fateOf(record, wish)),
   )
 }

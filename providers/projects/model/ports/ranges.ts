@@ -59,3 +59,16 @@ export function divided<Range extends PublishedRange>(range: Range, others: read
     target: range.target + first - range.first,
   }))
 }
+
+/** Returns a function that finds the ranges which overlap another, in their given order, without comparing all single ports. */
+export function indexed<Range extends PortRange>(
+  ranges: readonly Range[],
+): (asked: PortRange) => readonly Range[] {
+  const entries = [...ranges.entries()]
+  const byPort = Map.groupBy(entries, ([, range]) => (sizeOf(range) === 1 ? range.first : 'several'))
+  return (asked) =>
+    (sizeOf(asked) === 1 ? [...(byPort.get(asked.first) ?? []), ...(byPort.get('several') ?? [])] : entries)
+      .filter(([, range]) => overlaps(range, asked))
+      .sort(([a], [b]) => a - b)
+      .map(([, range]) => range)
+}

@@ -7,7 +7,7 @@ import { divided, overlaps, type PortRange, type PublishedRange, parseRanges, si
 /** Each forwarded port costs a socket and a firewall rule on the hosts that can take a floating address. */
 export const FORWARDED_PORTS_MAX = 1024
 
-/** The ports of Traefik and of the agent. */
+/** The default ports of Traefik and of the agent. Settings do not count, because all hosts must come to the same decision. */
 const CLUSTER_PORTS = ['80/tcp', '443', '7946/tcp', '8500/tcp', '8515', '8580/tcp', '8600'].flatMap(
   parseRanges,
 )
@@ -51,10 +51,17 @@ export interface PortWish extends PublishedRange {
 /** What a project says about forwarding. */
 export type Forwarding = Pick<Project, 'forward' | 'forwardsByDefault'>
 
+/** Each forwarded connection asks, and a record never changes. */
+const WISHES = new WeakMap<Project, readonly PortWish[]>()
+
 type ServiceRange = PublishedRange & Pick<PortWish, 'service' | 'cause'>
 
 /** Returns the fixed ports of a record in ascending order, each port once. During a rollout, both versions count. */
 export function portWishes(record: Project): readonly PortWish[] {
+  return WISHES.getOrInsertComputed(record, wishesOf)
+}
+
+function wishesOf(record: Project): readonly PortWish[] {
   if (isRemoved(record)) return []
   const published = publishedBy(record)
   const edges = [

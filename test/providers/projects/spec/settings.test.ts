@@ -41,6 +41,10 @@ const SAMPLES: Record<string, [string[], string[]]> = {
     ['true', 'no'],
     ['1', 'maybe'],
   ],
+  forward: [
+    ['all', '25', '[auto, 25, 53/udp]', '6000-6010'],
+    ['0', '70000', 'ssh', 'none,25'],
+  ],
   on: [
     ['any', 'n1,n2', '[n1, n2]', 'meta.zone=attic'],
     ['[]', '{zone: attic}', ''],
