@@ -96,6 +96,10 @@ void t.test(
     await run(`files add shop ${server.url('shop.git')} --every 2s`)
     await until(async () => JSON.parse((await attempt('projects --json')).out).hosts.length === 1, { within })
     t.has(await attempt('deploy --from shop --build-on local'), { code: 64 })
+    t.match(await attempt('deploy --from shop'), {
+      code: 1,
+      err: /is accepted:\n.* deploy --from shop .*--build\n$/,
+    })
     t.match(await run('deploy --from shop --build'), /Building "shop-web".*Keeps: +TOKEN/s)
     t.equal(await inside('busybox cat /token /app/page /app/twin'), 'very-secret\noneone')
     t.match(await run('deploy --from shop'), /Nothing has changed/, '--build stays in force')

@@ -9,7 +9,7 @@ import { canaryShares } from '../../canary/options.ts'
 import { DETACH_OPTION, EXIT_CODES, JSON_OPTION } from '../about.ts'
 import { negationOf, optionOf, parserOf } from '../setting-options.ts'
 import { byService, projectName } from '../values.ts'
-import type { DeployOptions } from './deploy.ts'
+import type { DeployOptions } from './request.ts'
 
 /** `constellation deploy`. */
 export function deployCommand(io: CliIo): Command {

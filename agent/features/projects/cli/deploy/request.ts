@@ -1,0 +1,215 @@
+import { loginsFor } from '../../../../../providers/projects/images/logins.ts'
+import { selectorOf } from '../../../../../providers/projects/model/data-keys.ts'
+import type { HostSelector, Placement } from '../../../../../providers/projects/model/project.ts'
+import { analyse } from '../../../../../providers/projects/spec/analyse.ts'
+import { collect } from '../../../../../providers/projects/spec/collecting/collect.ts'
+import { OWN_DISK } from '../../../../../providers/projects/spec/collecting/disk.ts'
+import { offered, withoutUser } from '../../../../../providers/projects/spec/environment.ts'
+import { planNoteOf } from '../../../../../providers/projects/spec/remark.ts'
+import { abridged } from '../../../../../runtime/text.ts'
+import type { ApiClient } from '../../../../cli/api-client.ts'
+import { CliError } from '../../../../cli/errors.ts'
+import type { CliIo } from '../../../../cli/io.ts'
+import type { ProjectDetail } from '../../api/answers.ts'
+import type { DeployPlan, DeployRequest, ProjectFollowRequest } from '../../api/deploy/answers.ts'
+import { type StrategyOptions, strategyOf } from '../../canary/options.ts'
+import type { ImageBuildOptions } from '../builds/builds.ts'
+import type { BuildInputs } from '../builds/inputs.ts'
+import { pathOf } from '../calls.ts'
+import type { DomainOptions } from '../domains/options.ts'
+import type { ByService } from '../values.ts'
+import type { DeployBackupOptions } from './backups.ts'
+
+/** The options of `deploy`. */
+export interface DeployOptions
+  extends ImageBuildOptions,
+    DomainOptions,
+    StrategyOptions,
+    DeployBackupOptions {
+  readonly file?: readonly string[]
+  readonly profile?: readonly string[]
+  readonly home?: string
+  readonly allowUnset?: boolean
+  readonly verbose?: boolean
+  readonly build?: boolean
+  readonly name?: string
+  readonly on?: ByService<HostSelector>
+  readonly copies?: ByService<Placement['copies']>
+  readonly ungroup?: boolean
+  readonly keepLive?: string[]
+  readonly overwrite?: string[]
+  readonly yes?: boolean
+  readonly cpu?: number
+  readonly once?: boolean
+  readonly failback?: boolean
+  readonly address?: ByService<string> | false
+  readonly standby?: boolean
+  readonly standbyOn?: ByService<string>
+  readonly standbyInclude?: string[]
+  readonly standbyExclude?: string[]
+  readonly takeover?: 'auto' | 'manual'
+  readonly forward?: string[]
+  readonly autoUpdate?: string | false
+  /** Milliseconds. */
+  readonly healthyWithin?: number
+}
+
+/** What the command has made of its files and flags. */
+export interface PreparedDeploy {
+  readonly name: string
+  readonly notes: DeployPlan['notes']
+  readonly warnings: readonly string[]
+  readonly request: DeployRequest
+  /** The flags, together with those for builds that are still in force. */
+  readonly options: DeployOptions
+  readonly builds: BuildInputs | undefined
+}
+
+/** Reads the files and the logins of a project, and turns them and the flags into a request. @throws CliError, ProjectError */
+export async function requestOf(
+  io: CliIo,
+  api: ApiClient,
+  path: string,
+  flags: DeployOptions,
+): Promise<PreparedDeploy> {
+  const { env } = io
+  const variables = api.isOverSsh ? withoutUser(env) : env
+  const { from } = flags
+  const revision =
+    from === undefined ? undefined : await (await import('./from-source.ts')).openSource(io, api, from)
+  const collected = await collect(path, {
+    disk: revision ?? OWN_DISK,
+    // A COMPOSE_FILE of this shell does not mean files of a source.
+    env:
+      from === undefined
+        ? variables
+        : { ...offered(variables), COMPOSE_PROJECT_NAME: env.COMPOSE_PROJECT_NAME },
+    files: flags.file,
+    profiles: flags.profile,
+    name: flags.name,
+    home: flags.home,
+    excludesOf: async (project) => [
+      ...(flags.standbyExclude ?? []),
+      ...(await excludesInForce(api, project)),
+    ],
+  })
+  const { name, folder, bundle, filledFolders, writableFolders, notes } = collected
+  const options =
+    from === undefined || flags.build
+      ? flags
+      : { ...flags, ...(await (await import('./from-source.ts')).buildFlagsInForce(api, name)) }
+  const builds = options.build
+    ? await (await import('../builds/inputs.ts')).buildInputsOf(collected, revision, env)
+    : undefined
+  const { shape, buildable } = await analyse(bundle, name)
+  const services = wishesOf(options)
+  const names = shape.services.map((each) => each.name)
+  const unknown = Object.keys(services ?? {}).find((each) => !names.includes(each))
+  // Files without services are refused in the plan, with the reason.
+  if (unknown !== undefined && names.length > 0) {
+    const meta = options.on?.has(unknown) ? `. For a pair of node.meta, write --on meta.${unknown}=VALUE` : ''
+    throw new CliError(
+      'CLI_USAGE',
+      `there is no service "${unknown}" to place; the files have ${abridged(names, 10)}${meta}`,
+    )
+  }
+  const { logins, warnings } = await loginsFor(
+    shape.services
+      .map(({ image }) => image)
+      .filter((image) => buildable.get(image)?.isNamed !== false)
+      .concat(builds?.bases ?? []),
+    env,
+  )
+  const { on, copies, cpu, once: isOnce, failback: failsBack } = options
+  const {
+    standby: isWanted,
+    standbyOn,
+    takeover,
+    standbyInclude: includes,
+    standbyExclude: excludes,
+  } = options
+  const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes, excludes })
+  const domains = given({ add: options.domain, remove: options.removeDomain, unpublish: options.unpublish })
+  const request: DeployRequest = {
+    bundle: { ...bundle, variables: { ...bundle.variables, ...builds?.variables }, logins },
+    // The agent would look for data in a folder of that name on its own host.
+    ...(!api.isOverSsh && process.platform === 'linux' && { folder }),
+    filledFolders: [...filledFolders],
+    ...(writableFolders.length > 0 && { writableFolders: [...writableFolders] }),
+    placement: given({
+      on: on?.get(''),
+      copies: copies?.get(''),
+      cpu,
+      isOnce,
+      failsBack,
+      address: options.address === false ? '' : options.address?.get(''),
+    }),
+    strategy: strategyOf(options),
+    // An older agent refuses a request with these fields.
+    ...(Object.keys(standby).length > 0 && { standby }),
+    ...(Object.keys(domains).length > 0 && { domains }),
+    ...given({
+      services,
+      ungroup: options.ungroup,
+      keepLive: options.keepLive,
+      overwrite: options.overwrite,
+      allowUnset: options.allowUnset,
+      forward: options.forward,
+      autoUpdate: options.autoUpdate,
+      healthyWithinMs: options.healthyWithin,
+    }),
+  }
+  return {
+    name,
+    options,
+    builds,
+    request,
+    warnings,
+    notes: notes.map(planNoteOf),
+  }
+}
+
+/** Returns what earlier deploys have excluded from the standby. The deploy itself reports a request that fails. */
+async function excludesInForce(api: ApiClient, name: string): Promise<readonly string[]> {
+  const { status, body } = await api.send(pathOf(name))
+  const data = status === 200 ? (api.parse(body) as ProjectDetail).data : []
+  return data.flatMap(({ key, scope }) => (scope === 'excluded' ? selectorOf(key) : []))
+}
+
+/** The agent reads the files of a source by itself, now and later, so it gets only what they take from here. */
+export function following(
+  {
+    bundle: { variables, logins },
+    folder: _,
+    filledFolders: __,
+    writableFolders: ___,
+    ...options
+  }: DeployRequest,
+  where: Pick<ProjectFollowRequest, 'source' | 'path' | 'files' | 'buildOn'>,
+): ProjectFollowRequest {
+  return { ...where, variables, logins: [...logins], ...options }
+}
+
+function wishesOf({ on, copies, standbyOn, address }: DeployOptions): DeployRequest['services'] {
+  const addresses = address || undefined
+  const services = [on, copies, standbyOn, addresses]
+    .flatMap((each) => [...(each?.keys() ?? [])])
+    .filter(Boolean)
+  if (services.length === 0) return undefined
+  return Object.fromEntries(
+    services.map((name) => [
+      name,
+      given({
+        on: on?.get(name),
+        copies: copies?.get(name),
+        standby: standbyOn?.get(name),
+        address: addresses?.get(name),
+      }),
+    ]),
+  )
+}
+
+/** The fields that are not undefined. */
+export function given<T extends object>(fields: T): { [Name in keyof T]?: Exclude<T[Name], undefined> } {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never
+}
