@@ -9,11 +9,12 @@ import { loadConfig, withOptions } from '../../tables.ts'
 
 const LEASE = { name: 'lb_leader', holder: 'n1', fencingToken: 1, session: 's', heldBySelf: true }
 
-/** The fitness and the problem of a node whose proxy answers. */
+/** The fitness, and the problem or hindrance, of a node whose proxy answers. */
 async function verdict(
   t: Test,
   providers: object,
   addresses: readonly string[],
+  blocksForwarding = false,
 ): Promise<readonly unknown[]> {
   const settings = JSON.stringify({ lb: { check: ['check:proxy'] }, providers })
   const file = join(t.testdir({ 'c.yaml': settings }), 'c.yaml')
@@ -38,10 +39,11 @@ async function verdict(
       metrics: new Registry(),
     } as never,
     { succeeds: () => false },
+    () => blocksForwarding,
   )
   await balancer.start()
   await balancer.stop()
-  return [meta.lb, balancer.describe(LEASE).problem]
+  return [meta.lb, balancer.describe(LEASE).problem ?? meta.routes ?? undefined]
 }
 
 t.test('a node to which DNS cannot lead is no fit load balancer', async (t) => {
@@ -53,4 +55,8 @@ t.test('a node to which DNS cannot lead is no fit load balancer', async (t) => {
     undefined,
   ])
   t.strictSame(await verdict(t, {}, []), ['up', undefined])
+})
+
+t.test('a firewall that blocks forwarded ports makes a node the second choice', async (t) => {
+  t.strictSame(await verdict(t, {}, [], true), ['up', 'partly'])
 })
