@@ -35,6 +35,7 @@ export async function sendDeploy(
     const { plan, project } = await sendDeploy(api, url, without(json, 'writableFolders'))
     // Only the plans of older agents have no risks.
     if (plan.risks !== undefined) throw error
+    if (!json.writableFolders.some(({ isConfiguration }) => isConfiguration)) return { project, plan }
     return { project, plan: { ...plan, notes: [...plan.notes, OLDER_AGENT] } }
   }
 }

@@ -3,6 +3,7 @@ import { cpSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t from 'tap'
 import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
+import { sendDeploy } from '../../../../../agent/features/projects/cli/deploy/writable-folders.ts'
 import { attempt } from '../../../../../agent/features/projects/following/attempt.ts'
 import { leftBehindText } from '../../../../../providers/projects/data/places.ts'
 import { write } from '../../../../providers/projects/spec/sources.ts'
@@ -221,10 +222,8 @@ t.test('a followed source brings its edits, and reports a conflict with both com
     await store(context.sources.keyOf('infra'), {
       name: 'infra',
       origin: null,
-      everyMs: null,
-      fetched: null,
       request: '',
-      revisions: [{ id, files: 2, bytes: 1, at: '', by: 'n1', node: 'n1', cause: 'fetch' }],
+      revisions: [{ id, commit: id, at: '', cause: 'fetch' }],
     })
     await attempt(context, 'shop', { verb: 'check-not-exists', key: 'lease' }, new AbortController().signal)
   }
@@ -243,4 +242,18 @@ t.test('a followed source brings its edits, and reports a conflict with both com
   ])
   await follow({ overwrite: ['./conf/a'] }).then(finish)
   t.equal(live('a'), '3')
+})
+
+t.test('an older agent gets the request without the folders, and the plan says so', async (t) => {
+  const send = async (_url: string, { json }) =>
+    json.writableFolders
+      ? { status: 400, body: '{"error":{"code":"HTTP_BAD_REQUEST","message":"no field"}}' }
+      : { status: 200, body: '{"plan":{"notes":[]}}' }
+  const writableFolders = [{ key: 'folder:conf', files: [], skipped: [], isConfiguration: true }]
+  const { plan } = await sendDeploy(
+    { send, parse: JSON.parse } as never,
+    '/',
+    requestOf('', { writableFolders }),
+  )
+  t.match(plan.notes, [{ message: /copies no edits/ }])
 })
