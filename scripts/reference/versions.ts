@@ -60,6 +60,7 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
     feature: 'settings in the file',
     when: 'a deploy of files with `x-constellation.deploy`',
   },
+  projectAddresses: { feature: 'addresses of projects', when: 'a deploy with `--address`' },
   distinctNames: {
     feature: 'colliding names that are kept apart',
     when: 'a deploy with [similar names](../reference/projects/domains.md#similar-names), or with one name in `links` for two services',

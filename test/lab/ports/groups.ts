@@ -2,6 +2,7 @@ import type { Group } from '../projects/groups.ts'
 import { EDGES } from './edges.ts'
 import { FOLLOW } from './follow.ts'
 import { REDIRECT } from './redirect.ts'
+import { WITHOUT_BALANCER } from './without-balancer.ts'
 
 export const PORT_GROUPS: readonly Group[] = [
   {
@@ -9,6 +10,13 @@ export const PORT_GROUPS: readonly Group[] = [
     what: 'git over ssh, DNS and mail through moves, a reboot and a power cut',
     isTimed: true,
     scenes: [FOLLOW],
+  },
+  {
+    name: 'ports-address',
+    what: 'an own address without a floating one, on one host and on hosts that join later',
+    isBare: true,
+    isTimed: true,
+    scenes: [WITHOUT_BALANCER],
   },
   {
     name: 'ports-edges',

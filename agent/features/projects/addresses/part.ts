@@ -2,11 +2,9 @@ import type { ProjectStore } from '../../../../providers/projects/model/store.ts
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import type { Host } from '../../../contract/host.ts'
 import { onDemand } from '../wiring/on-demand.ts'
+import { ADDRESS_REPORT } from './names.ts'
 
 const claimsModule = onFirstUse<typeof import('./claims.ts')>(import.meta, './claims.ts')
-
-/** The report in which a host says why a project cannot have an address. */
-export const ADDRESS_REPORT = 'project-address'
 
 /** Every node lists the addresses of projects among the leases, keeps them out of `lb.address`, and checks a new address. */
 export function setUpAddresses(host: Host, store: ProjectStore): void {

@@ -6,7 +6,7 @@ import { systemInterfaces } from '../../../../providers/node-facts/interfaces.ts
 import { notedAddresses } from '../../../cluster/own-address/project-addresses.ts'
 import { balancerAddressesOf } from '../../../cluster/own-address/survey.ts'
 import type { Host } from '../../../contract/host.ts'
-import { ADDRESS_REPORT } from './part.ts'
+import { ADDRESS_REPORT } from './names.ts'
 
 const SURVEY_MS = 5000
 
