@@ -1,6 +1,5 @@
 import { lasting } from '../../../runtime/words.ts'
-import { itemText } from '../model/data-keys.ts'
-import { excludedOf } from '../model/pool-contents.ts'
+import { excludedOf, itemsText } from '../model/pool-contents.ts'
 import { isPooled } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { LAG_MS } from '../model/standby.ts'
@@ -58,9 +57,9 @@ export function withExcludedLoss(
   record: Project,
   lost: ReadonlySet<string>,
 ): DataLoss | null {
-  const text = excludedOf(record)
-    .filter(({ node }) => lost.has(node))
-    .map(({ key, node }) => `if ${node} never returns, it loses ${itemText(key)}, which backups omit`)
+  const text = [...Map.groupBy(excludedOf(record), ({ node }) => node)]
+    .filter(([node]) => lost.has(node))
+    .map(([node, items]) => `if ${node} never returns, it loses ${itemsText(items)}, which backups omit`)
     .join('; ')
   if (text === '') return loss
   return loss === null

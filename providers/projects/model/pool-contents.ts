@@ -2,7 +2,7 @@
 
 import { itemText, selectorOf } from './data-keys.ts'
 import type { ExcludedItem, Project } from './project.ts'
-import { liveVersions } from './record.ts'
+import { copiesOf, liveVersions } from './record.ts'
 import type { DataItem, ProjectShape } from './version.ts'
 
 /** Tells whether an item enters a pool only with `--standby-include`, because it does not belong to the project alone. */
@@ -42,5 +42,17 @@ export function excludedOf(project: Project): readonly ExcludedItem[] {
 /** Names the excluded items that a project lacks on a host, as in `the path "/srv/media" of n1`; null if it lacks none. */
 export function lackedOn(project: Project, host: string | null): string | null {
   const lacked = excludedOf(project).filter(({ node }) => node !== host)
-  return lacked.map(({ key, node }) => `${itemText(key)} of ${node}`).join(' and ') || null
+  const byHost = [...Map.groupBy(lacked, ({ node }) => node)]
+  return byHost.map(([node, items]) => `${itemsText(items)} of ${node}`).join(', and ') || null
+}
+
+/** Names several data items in one phrase. */
+export function itemsText(items: readonly Pick<DataItem, 'key'>[]): string {
+  const texts = items.map(({ key }) => itemText(key))
+  return [texts.slice(0, -1).join(', '), texts.at(-1)].filter(Boolean).join(' and ')
+}
+
+/** Returns the host whose own folders and volumes a project sees; "" if it has none. A project with only excluded items has no home. */
+export function presentHostOf(project: Project): string {
+  return (project.homes[0] ?? copiesOf(project)[0])?.node ?? ''
 }

@@ -32,7 +32,13 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
   // A volume that is refused is missing from the shape.
   const isWhole = inquiry.analysis.refusals.length === 0
   if (isWhole && next.standby && !knownItems(inquiry, version).some(({ scope }) => scope === 'local')) {
-    if (version.shape.services.every((each) => declaredVolumes(inquiry, version, each.name)))
+    const isCertain = version.shape.services.every((each) => declaredVolumes(inquiry, version, each.name))
+    if (isCertain && version.shape.data.some(({ scope }) => scope === 'excluded'))
+      refuse(
+        `all data of "${name}" are excluded, so a standby has nothing to copy`,
+        'deploy without a standby; the project then stays with its data, unless x-constellation lists them as shared',
+      )
+    else if (isCertain)
       refuse(
         `"${name}" has no local data, so a standby has nothing to copy`,
         `${old?.standby || found ? 'first deploy the version with data with --no-standby' : 'leave out --standby'}; another host takes over a project without local data anyway`,

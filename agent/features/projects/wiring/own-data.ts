@@ -155,7 +155,10 @@ export function setUpOwnData(
   host.run('moves of data', new Mover(own, { store, standbys, connect: dialerOf(host, PURPOSE) }))
   const links = new FolderLinks(own)
   let ofStandIns: Finding[] = []
-  host.findings.add({ find: () => ofStandIns })
+  // A project that has come back since the last look uses those files again, so nobody may be told to remove them.
+  const isAway = ({ subject }: Finding): boolean =>
+    store.projects.values.get(subject ?? '')?.homes[0]?.node !== node
+  host.findings.add({ find: () => ofStandIns.filter(isAway) })
   const linking = new Loop(
     { retryMs: RETRY_MS },
     {

@@ -106,7 +106,7 @@ async function plainPlaces(
     keys: readonly string[],
     role: Trace['role'],
   ): string | undefined => {
-    if (isExcludedPlace(place, marks)) return 'it is excluded from the standby, and no backup has it'
+    if (isExcludedPlace(place, marks)) return 'it is excluded from the standby, and backups omit it'
     // The copy that a move or a restore has made of an external volume is the project's own.
     const isOriginal = (key: string): boolean =>
       'path' in place

@@ -3,7 +3,7 @@
  * stand-in: its own folder or volume of that name. Nothing copies, renames or deletes either.
  */
 
-import { dataHolderOf } from '../../model/pooled.ts'
+import { presentHostOf } from '../../model/pool-contents.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import type { DataItem } from '../../model/version.ts'
 import type { Choice } from '../choices.ts'
@@ -65,7 +65,7 @@ export async function writtenStandIns(
   signal: AbortSignal,
 ): Promise<readonly DataPlace[]> {
   const away = (project.excluded ?? []).filter(({ node }) => node !== host.node)
-  if (away.length === 0 || dataHolderOf(project) === host.node) return []
+  if (away.length === 0 || presentHostOf(project) === host.node) return []
   const { used } = await host.marks.read(project.name, signal)
   const written: DataPlace[] = []
   for (const { key } of away) {

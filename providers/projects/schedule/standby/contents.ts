@@ -6,8 +6,8 @@ import type { ItemSighting } from '../../data/standby/sighting.ts'
 import { type RefusalCause, RefusedFor } from '../../model/amendment.ts'
 import { areOverlapping, itemText, selectorOf, selects } from '../../model/data-keys.ts'
 import { addressOf } from '../../model/groups.ts'
-import { excludedOf, needsInclude } from '../../model/pool-contents.ts'
-import { dataHolderOf, isPooled } from '../../model/pooled.ts'
+import { excludedOf, needsInclude, presentHostOf } from '../../model/pool-contents.ts'
+import { isPooled } from '../../model/pooled.ts'
 import type { ExcludedItem, Project } from '../../model/project.ts'
 import { liveVersions, without } from '../../model/record.ts'
 import type { DataItem, ProjectShape } from '../../model/version.ts'
@@ -92,9 +92,9 @@ export function withExcludedItems(
 
 /** Refuses a change after which a project would stay on a host that lacks its excluded items. @throws ProjectError `PRJ_REFUSED` */
 export function requireAtHolder(project: Project, cluster: Cluster, items = excludedOf(project)): void {
-  const holder = dataHolderOf(project)
+  const holder = presentHostOf(project)
   const away = items.find(({ node }) => node !== holder && statusOf(cluster, node) !== 'gone')
-  if (away !== undefined)
+  if (away !== undefined && holder !== '')
     throw refused(
       `${itemText(away.key)} is on ${away.node}, and the project is on ${holder}`,
       `first run \`constellation projects move ${addressOf(project)} ${away.node}\`, or \`constellation forget ${away.node}\` if that host is lost`,

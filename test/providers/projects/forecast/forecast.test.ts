@@ -141,8 +141,7 @@ t.test('local data are as old as the newest backup that is not on a lost host', 
   t.match(forecastsOf(cluster, ['n2'], { backupsOf }), [{ data: null }])
   const external = { ...VOLUME, volume: { name: 'db', isExternal: true, hasDriver: false } }
   t.match(forecastsOf(running({}, content('a', { data: [external] })).cluster, ['n1'])[0].remedies[0], {
-    text: 'is external',
-    command: null,
+    command: `${DEPLOY} --standby --standby-include db`,
   })
 })
 

@@ -1,7 +1,6 @@
 import { othersIn, separatedItems } from '../../../../../providers/projects/data/account/sharing.ts'
 import { itemText } from '../../../../../providers/projects/model/data-keys.ts'
-import { lackedOn } from '../../../../../providers/projects/model/pool-contents.ts'
-import { dataHolderOf } from '../../../../../providers/projects/model/pooled.ts'
+import { lackedOn, presentHostOf } from '../../../../../providers/projects/model/pool-contents.ts'
 import { abridged } from '../../../../../runtime/text.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
@@ -28,7 +27,7 @@ export function separatedData({ project, cluster }: ProjectFacts): readonly Find
 
 /** Reports a project that is on another host than the items which are excluded from its standby. */
 export function lackedData({ project }: ProjectFacts): readonly Finding[] {
-  const holder = dataHolderOf(project)
+  const holder = presentHostOf(project)
   const lacked = project.wanted === 'running' && holder !== '' && lackedOn(project, holder)
   if (!lacked) return []
   const seen = `${titleOf(project)} is on ${holder} without ${lacked}`

@@ -104,7 +104,7 @@ t.test('each kind of library stays out of the pool, also in later deploys', asyn
   const flags = sources.map((each) => `--standby-exclude ${each.replace(':ro', '')}`).join(' ')
   t.match(await deploy(`-d --standby ${flags}`, fileOf(sources)), {
     code: 0,
-    out: /the standby lacks the folder "music" of n1/,
+    out: /the standby lacks the folder "music", /,
   })
   t.match(await deploy('-d', fileOf([...sources, './more'])), { code: 0 })
   const local = record()
@@ -112,6 +112,11 @@ t.test('each kind of library stays out of the pool, also in later deploys', asyn
     .shape.data.filter(({ scope }) => scope !== 'excluded')
   t.match(local, [{ key: 'folder:more' }, { key: 'volume:db' }])
   t.match((await cli('projects shop')).out, /\/srv\/media on n1 only; the standby and backups omit it/)
+})
+
+t.test('a standby needs data that are not excluded', async (t) => {
+  const { refusals } = await (await site(t)).plan(LIBRARY, wanted({ excludes: ['/srv', 'db'] }))
+  t.match(refusals, [{ message: /all data of "shop" are excluded/ }])
 })
 
 t.test('the exclusion is exported, and the same line in the file changes no setting', async (t) => {

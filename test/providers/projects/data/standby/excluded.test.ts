@@ -1,0 +1,40 @@
+import t from 'tap'
+import { standInFindings } from '../../../../../agent/features/projects/findings/taken-names.ts'
+import { excludedChoice } from '../../../../../providers/projects/data/standby/excluded.ts'
+import { projectOf, shapeOf } from '../records.ts'
+
+const [KEY, PLACE] = ['path:/srv/media', { path: '/srv/media' }]
+const shape = await shapeOf({ web: ['/srv/media:/media'] })
+const projectOn = (node: string, entry = {}) =>
+  projectOf('shop', shape, {
+    homes: [{ node, places: {} }],
+    excluded: [{ key: KEY, node: 'n1', place: PLACE, ...entry }],
+  })
+
+t.test('only a stand-in for a folder may begin empty', async (t) => {
+  const ifMissing = (node: string, entry = {}) =>
+    excludedChoice({ node, dataDir: () => '/data' }, projectOn(node, entry), shape.data[0], {
+      used: null,
+      left: [],
+    }).ifMissing
+  t.same(
+    [ifMissing('n1'), ifMissing('n2'), ifMissing('n2', { isFile: true })],
+    ['refuse', 'create', 'refuse'],
+  )
+})
+
+t.test('a host reports the files that a project has left in a stand-in', async (t) => {
+  const findings = (holder: string, content: string, role = 'stand-in') => {
+    const used = { places: { [KEY]: PLACE }, excluded: { [KEY]: role } }
+    const host = {
+      node: 'n2',
+      marks: { read: async () => ({ used }) },
+      storage: { look: async () => content },
+    }
+    return standInFindings(host, [projectOn(holder)], new AbortController().signal)
+  }
+  t.match(await findings('n1', 'filled'), [{ code: 'project-excluded-writes', node: 'n2' }])
+  t.same(await findings('n1', 'empty'), [])
+  t.same(await findings('n2', 'filled'), [], 'the project still sees them')
+  t.same(await findings('n1', 'filled', 'own-files'), [], 'the user keeps a copy there')
+})
