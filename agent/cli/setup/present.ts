@@ -1,5 +1,7 @@
 import type { Setup } from '../../cluster/joining/host/setup.ts'
+import { effectiveConfig } from '../../cluster/settings/effective.ts'
 import type { FeatureSetup, SetupChoices } from '../../contract/setup.ts'
+import { seenBy } from './cluster-values.ts'
 
 /** The flags that make another host like this one. None without the unit, because the steps need it. */
 export async function presentChoices(
@@ -7,6 +9,7 @@ export async function presentChoices(
   features: readonly FeatureSetup[],
 ): Promise<SetupChoices> {
   if (unit === null) return {}
-  const all = features.map(async (feature) => (await feature.load()).present?.(installation.config))
+  const { config } = effectiveConfig(installation.config, seenBy(installation.config).settings)
+  const all = features.map(async (feature) => (await feature.load()).present?.(config))
   return Object.assign({}, ...(await Promise.all(all)))
 }
