@@ -362,6 +362,10 @@ export interface Project {
 /** The names that Compose allows, and that fit into a label of DNS. */
 export const PROJECT_NAME = /^[a-z0-9][a-z0-9_-]{0,62}$/
 
+/** An IPv4 address that is neither loopback nor multicast. */
+export const PROJECT_ADDRESS =
+  /^(?!127\.)(22[0-3]|2[01]\d|1\d\d|[1-9]\d?)(\.(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)){3}$/
+
 /** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */
 export const RUNS_PROJECTS = 'projects'
 

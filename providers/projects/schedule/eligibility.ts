@@ -2,6 +2,7 @@ import { compareText } from '../../../runtime/text.ts'
 import { spreadOverZones } from '../../../runtime/zones.ts'
 import { isHostOf } from '../../floating-address/subnet.ts'
 import { projectOf } from '../model/groups.ts'
+import { overlaps, parseRanges } from '../model/ports/ranges.ts'
 import type { Assignment, HostSelector, Project } from '../model/project.ts'
 import { copiesOf, liveVersions, mountedBy } from '../model/record.ts'
 import type { Version } from '../model/version.ts'
@@ -104,7 +105,9 @@ export function whyPortInUse(
     const isOwn =
       other.name === project || versions.some(({ shape }) => shape.split?.project === projectOf(other))
     if (isOwn || !occupies(other, host)) continue
-    const taken = portsOf(liveVersions(other)).find((port) => ports.includes(port))
+    const taken = portsOf(liveVersions(other)).find(
+      (port) => ports.includes(port) && !areBoundApart(port, versions, liveVersions(other)),
+    )
     if (taken !== undefined) return `the project "${other.name}" has port ${taken} on ${host}`
   }
   return null
@@ -175,6 +178,20 @@ function occupies(project: Project, name: string): boolean {
       node === name &&
       (version !== null || (isWanted && (role === undefined || node === project.standby?.node))),
   )
+}
+
+/** Tells whether two projects publish a port only on different addresses, such as their own. */
+function areBoundApart(port: string, some: readonly Version[], others: readonly Version[]): boolean {
+  const asked = parseRanges(port)
+  const addressesIn = (versions: readonly Version[]): ReadonlySet<string | undefined> =>
+    new Set(
+      versions
+        .flatMap(({ shape }) => shape.services.flatMap(({ published = [] }) => published))
+        .filter((range) => asked.some((each) => overlaps(each, range)))
+        .map(({ boundTo }) => boundTo),
+    )
+  const [ours, theirs] = [addressesIn(some), addressesIn(others)]
+  return [ours, theirs].every((each) => each.size > 0 && !each.has(undefined)) && ours.isDisjointFrom(theirs)
 }
 
 function portsOf(versions: readonly Version[]): readonly string[] {

@@ -10,6 +10,7 @@ export const NOTE_KINDS = {
   'address-firewall': 'once',
   'address-hosts': 'once',
   'address-pools': 'always',
+  'address-resolver': 'once',
   'auto-update-ends': 'always',
   'auto-update-exempt': 'once',
   'auto-update-idle': 'once',

@@ -14,6 +14,8 @@ import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import { within } from '../../../../runtime/wait.ts'
 import { type NotedAddress, noteAddresses } from '../../../cluster/own-address/project-addresses.ts'
 import type { Host } from '../../../contract/host.ts'
 import { explained, type Finding } from '../../../findings/finding.ts'
@@ -23,6 +25,8 @@ import { LockedAddress } from './locked-address.ts'
 
 /** The rules are written again after this time, because a firewall that restarts may have removed them. */
 const RULES_MS = 60_000
+/** The rules should precede the address, but a slow iptables must not hold it up. */
+const RULES_WAIT_MS = 500
 /** `setup --open-ports` adds one rule for each port, so it leaves longer ranges to the operator. */
 const RANGE_PORTS_MAX = 32
 
@@ -36,11 +40,9 @@ export class AddressKeeper {
   /** The records that have an assignment here, by their address. */
   #assigned: ReadonlyMap<string, Project> = new Map()
   #noted: readonly NotedAddress[] | null = null
-  #rules: {
-    readonly of: readonly UdpAddress[]
-    readonly atMs: number
-    readonly problem: string | null
-  } | null = null
+  readonly #writes = new SerialQueue()
+  #rules: { readonly of: readonly UdpAddress[]; readonly atMs: number } | null = null
+  #rulesProblem: string | null = null
 
   /** @param records returns null until a leader has confirmed them, because an old record may name this host */
   constructor(host: Host, store: ProjectStore, records: () => ReadonlyMap<string, Project> | null) {
@@ -96,7 +98,7 @@ export class AddressKeeper {
         return finding('project-address-missing', { ...about, ...explained(`${node} lacks ${what}`, why) })
       const lapses = this.#locked.get(address)?.floating.lapses.recent() ?? []
       const addresses = [{ address, state: 'here', note: null, isHeld: true, lapses }]
-      const problem = this.#rules?.of.some((each) => each.address === address) && this.#rules.problem
+      const problem = this.#rules?.of.some((each) => each.address === address) && this.#rulesProblem
       return [
         ...ingressFindings(node, { problem: null, addresses }),
         ...(problem
@@ -121,7 +123,8 @@ export class AddressKeeper {
     }
     await this.#note([...all].map(([address, record]) => noteOf(address, record)))
     const wanted = [...this.#assigned].filter(([address]) => !this.#isOfBalancer(address))
-    await this.#keepRules(wanted.flatMap(([address, record]) => udpOf(address, record) ?? []))
+    const written = this.#keepRules(wanted.flatMap(([address, record]) => udpOf(address, record) ?? []))
+    await within(this.#host.clock, RULES_WAIT_MS, written, () => {})
     // Only one host of the cluster may campaign early, or the votes would split.
     const [first] = [...this.#host.config().addresses.floating, ...[...all.keys()].sort()]
     for (const [address, record] of wanted) {
@@ -161,7 +164,8 @@ export class AddressKeeper {
     const atMs = this.#host.clock.now()
     const isFresh = of.length === 0 || atMs - (this.#rules?.atMs ?? 0) < RULES_MS
     if (isFresh && isDeepStrictEqual(of, this.#rules?.of)) return
-    this.#rules = { of, atMs, problem: await writeUdpRules(of).then(() => null, messageOf) }
+    this.#rules = { of, atMs }
+    this.#rulesProblem = await this.#writes.run(() => writeUdpRules(of)).then(() => null, messageOf)
   }
 }
 

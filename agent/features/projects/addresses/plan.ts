@@ -68,6 +68,11 @@ export function addressRemarks(
         `${address} lives on the host that runs ${subject}. ${withoutQuorum(next, cluster)}`,
       ),
       ...notesOf('address-firewall', usesHostNetwork(next) && firewallText(next)),
+      ...notesOf(
+        'address-resolver',
+        mayMeetResolver(version.shape) &&
+          `port 53 cannot be published on all addresses of a host with systemd-resolved; for such hosts, write "${address}:53:53/udp" and "${address}:53:53/tcp" under \`ports\``,
+      ),
       ...notesOf('address-hosts', ...others.flatMap(({ name }) => obstacleOn(name))),
     ],
   }
@@ -98,11 +103,19 @@ function stillBound({ services }: ProjectShape, address: string): PlanRemarks['r
 }
 
 function withoutQuorum({ standby }: Project, { nodes, pair, neededVoters = [] }: Cluster): string {
-  if (nodes.length === 1) return 'It is gone while the agent is stopped or restarts, even if the containers run'
+  if (nodes.length === 1)
+    return 'It is gone while the agent is stopped or restarts, even if the containers run'
   const gone = 'It is gone while that host has no quorum or its agent restarts, even if the containers run'
   if (pair !== undefined)
     return `${gone}. With two hosts, that is whenever ${neededVoters.join(' or ') || 'the voter'} is off, until you run \`sudo constellation raft takeover\``
   return standby?.isWanted ? `${gone} with --takeover manual or --without-quorum` : gone
+}
+
+function mayMeetResolver({ services }: ProjectShape): boolean {
+  return services.some(
+    ({ isOnHostNetwork, published = [] }) =>
+      !isOnHostNetwork && published.some(({ first, boundTo }) => first === 53 && boundTo === undefined),
+  )
 }
 
 function firewallText(record: Project): string {

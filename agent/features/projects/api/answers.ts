@@ -289,6 +289,7 @@ export const RouteAnswers = Type.Object({
     }),
     { description: 'Empty if no host has a Traefik on port 80 or 443' },
   ),
+  addressFault: Type.Optional(text("Why nothing answers at the project's own address")),
 })
 export type RouteAnswers = Static<typeof RouteAnswers>
 

@@ -98,7 +98,14 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
     responses: { 200: { description: 'OK', json: RouteAnswers }, 404: 'There is no such project' },
     answer: answering(async (request, reply): Promise<RouteAnswers> => {
       const { name, partOf } = projectAt(context, nameIn(request))
-      return { routes: await context.visit(partOf ?? name, clientSignal(reply)) }
+      const addressFault = await (await import('../addresses/fault.ts')).addressFaultOf(
+        context,
+        partOf ?? name,
+      )
+      return {
+        routes: await context.visit(partOf ?? name, clientSignal(reply)),
+        ...(addressFault && { addressFault }),
+      }
     }),
   })
   routes.add({

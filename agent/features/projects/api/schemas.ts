@@ -1,5 +1,10 @@
 import { type Static, type TSchema, Type } from 'typebox'
-import type { HostSelector, Placement, Strategy } from '../../../../providers/projects/model/project.ts'
+import {
+  type HostSelector,
+  type Placement,
+  PROJECT_ADDRESS,
+  type Strategy,
+} from '../../../../providers/projects/model/project.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 
 /* The parts that the bodies of requests and answers share. */
@@ -35,7 +40,7 @@ export const PLACEMENT = {
   failsBack: flag('A copy goes back to a preferred host when that returns'),
   address: Type.Optional(
     Type.String({
-      pattern: '^$|^((25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)\\.){3}(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)$',
+      pattern: `^$|${PROJECT_ADDRESS.source}`,
       description: 'The IPv4 address that lives on the host of the copy. In a request, "" removes it',
     }),
   ),

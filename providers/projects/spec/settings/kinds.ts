@@ -5,7 +5,7 @@ import { parseTarget } from '../../../restic/target.ts'
 import { abbreviationProblem, NAME_A_PLACE, timeZoneNamed } from '../../../schedules/time-zone.ts'
 import { selectorOf } from '../../model/data-keys.ts'
 import { COPIES_MAX, parseCopies, parseHosts } from '../../model/placement-text.ts'
-import type { HostSelector, Placement } from '../../model/project.ts'
+import { type HostSelector, type Placement, PROJECT_ADDRESS } from '../../model/project.ts'
 import type { Standby } from '../../model/standby.ts'
 import { tidy } from '../mounts.ts'
 import { type DomainWish, parseDomain } from './domain.ts'
@@ -56,9 +56,8 @@ export const SECRET_NAME = textLike(
   'It must be the name of a secret, not its value; store that with `constellation secrets set NAME`.',
 )
 
-/** An IPv4 address that is neither loopback nor multicast. */
 export const HOST_ADDRESS = textLike(
-  /^(?!127\.)(22[0-3]|2[01]\d|1\d\d|[1-9]\d?)(\.(25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)){3}$/,
+  PROJECT_ADDRESS,
   'It must be an unused IPv4 address of the local network without a prefix length, such as 192.168.1.53.',
 )
 

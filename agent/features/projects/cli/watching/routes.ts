@@ -26,19 +26,21 @@ export async function withRoutesTried(
   signal: AbortSignal,
   { pollMs, routesMs }: RouteTimeouts,
 ): Promise<ChangeVerdict> {
-  if (verdict.result !== 'done' || project?.summary.wanted !== 'running' || project.urls.length === 0)
-    return verdict
+  if (verdict.result !== 'done' || project?.summary.wanted !== 'running') return verdict
+  const hasAddress = (project.groups ?? [project]).some(({ summary }) => summary.placement.address)
+  if (project.urls.length === 0 && !hasAddress) return verdict
   const { name } = project.summary
   const deadlineMs = performance.now() + routesMs
   for (let told = ''; !signal.aborted; await pause(4 * pollMs, signal)) {
-    const routes = await routesOf(api, name, signal)
+    const { routes, addressFault } = (await routesOf(api, name, signal)) ?? {}
     const failing = routes?.find(({ fault }) => fault !== null)
-    if (routes !== null && failing === undefined) return verdict
+    if (routes !== undefined && (failing ?? addressFault) === undefined) return verdict
     const text = failing
       ? `${failing.url} ${failing.fault} through the Traefik of ${failing.node}`
-      : 'the agent does not say whether its routes answer'
+      : (addressFault ?? 'the agent does not say whether its routes answer')
     if (performance.now() >= deadlineMs) {
-      if (failing === undefined) return { result: 'open', text: `${verdict.text}, but ${text}` }
+      if (failing === undefined)
+        return { result: addressFault ? 'failed' : 'open', text: `${verdict.text}, but ${text}` }
       const back =
         project.history.length > 1 ? `, and \`constellation projects rollback ${name}\` goes back` : ''
       return {
@@ -53,16 +55,12 @@ export async function withRoutesTried(
 }
 
 /** Null if the agent cannot tell now. */
-async function routesOf(
-  api: ApiClient,
-  name: string,
-  signal: AbortSignal,
-): Promise<RouteAnswers['routes'] | null> {
+async function routesOf(api: ApiClient, name: string, signal: AbortSignal): Promise<RouteAnswers | null> {
   try {
     const response = await api.send(pathOf(name, 'routes'), { signal })
     // An agent of 0.2.0 does not have this route.
-    if (response.status >= 400 && response.status < 500) return []
-    return response.status === 200 ? (api.parse(response.body) as RouteAnswers).routes : null
+    if (response.status >= 400 && response.status < 500) return { routes: [] }
+    return response.status === 200 ? (api.parse(response.body) as RouteAnswers) : null
   } catch (error) {
     if (error instanceof CliError || signal.aborted) return null
     throw error

@@ -2,6 +2,7 @@ import t, { type Test } from 'tap'
 import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
 import { objectionsTo } from '../../../../../agent/features/projects/addresses/claims.ts'
 import type { DeployPlan } from '../../../../../agent/features/projects/api/deploy/answers.ts'
+import { withRoutesTried } from '../../../../../agent/features/projects/cli/watching/routes.ts'
 import { projectForecast } from '../../../../../agent/features/projects/forecast/forecast.ts'
 import { addressHostOf, addressInForce } from '../../../../../providers/projects/model/own-address.ts'
 import { whyUnfitStandby } from '../../../../../providers/projects/schedule/fitness.ts'
@@ -149,3 +150,47 @@ for (const [compose, prepared] of [
     await settle()
     t.equal(holder(), null)
   })
+
+t.test('two projects share a host if each publishes the port on its own address', async (t) => {
+  const { deploy, put } = await site(t)
+  await deploy(BOUND, at(ADDRESS, on('n1')))
+  const second = async (compose: string) =>
+    (await put(requestOf(compose, at(OTHER, on('n1'))), 'blog')).json().plan
+  t.match(refused(await second(BOUND.replace(`${ADDRESS}:`, ''))), /"shop" has port 53/)
+  t.equal(refused(await second(BOUND.replace(ADDRESS, OTHER))), '')
+})
+
+t.test('a DNS filter is told how to run beside Traefik and a resolver', async (t) => {
+  const { plan } = await site(t)
+  const filter = 'services: { web: { image: pihole, ports: ["53:53", "53:53/udp", "80:80", "443:443"] } }'
+  const first = await plan(filter, at())
+  t.match(said(first, 'address-resolver'), `${ADDRESS}:53:53/udp`)
+  t.match(said(first, 'traefik-port'), /--domain NAME=web --unpublish/)
+  const advised = await plan(filter.replaceAll('"53:', `"${ADDRESS}:53:`), {
+    ...at(),
+    domains: { add: ['a.example.com=web'], unpublish: true },
+  })
+  t.same([refused(advised), said(advised, 'address-resolver'), said(advised, 'traefik-port')], ['', '', ''])
+})
+
+t.test('a change is not done while the address is missing', async (t) => {
+  const { deploy, root, world } = await site(t)
+  await deploy(WEB, at())
+  const project = (await root('GET /api/v1/projects/shop')).json()
+  const api = {
+    send: async (path: string) => ({ status: 200, body: (await root(`GET ${path}`)).body }),
+    parse: JSON.parse,
+  }
+  const verdict = () =>
+    withRoutesTried(
+      api,
+      { result: 'done', text: 'it runs' },
+      project,
+      () => {},
+      AbortSignal.timeout(30_000),
+      { pollMs: 0, routesMs: 0 },
+    )
+  t.equal((await verdict()).result, 'done')
+  world.observation.ofCopy = () => ({ state: 'down', cause: 'its address is missing' })
+  t.same(await verdict(), { result: 'failed', text: 'it runs, but its address is missing' })
+})
