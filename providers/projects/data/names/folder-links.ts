@@ -34,7 +34,7 @@ export class FolderLinks {
   async link(project: Project, version: Version, places: DataLocations, signal: AbortSignal): Promise<void> {
     const folder = project.folders?.[this.#host.node]
     if (folder === undefined || version.shape.isolation) return
-    const compared = this.#host.records?.bundle?.(version.bundle)?.writable?.map(({ key }) => key) ?? []
+    const compared = comparedKeysOf(this.#host, version)
     const declared = version.shape.data
       .filter(
         ({ key, scope }) =>
@@ -90,4 +90,9 @@ export function folderLinksOf(folder: string, places: DataLocations): readonly N
 export function poolFoldersOf(project: PooledProject, places: DataLocations, dataDir: string): DataLocations {
   const keys = Object.keys(places).filter((key) => key.startsWith('folder:'))
   return Object.fromEntries(keys.map((key) => [key, usualPlace(project.name, { key }, dataDir)]))
+}
+
+/** Returns the keys of the folders whose edits a deploy applies. A checkout under such a name is no mistake. */
+export function comparedKeysOf({ records }: DataHost, version: Version | undefined): readonly string[] {
+  return records?.bundle?.(version?.bundle ?? '')?.writable?.map(({ key }) => key) ?? []
 }

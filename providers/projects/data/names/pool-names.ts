@@ -12,6 +12,7 @@ import { settle } from '../settle.ts'
 import { placesIn, readIndex } from '../standby/layout.ts'
 import type { ProjectPool } from '../standby/project-pool.ts'
 import { POOL_LABEL } from '../storage.ts'
+import { comparedKeysOf } from './folder-links.ts'
 import { planSwaps, userNamesOn } from './planning.ts'
 import { helperOf, rename } from './renaming.ts'
 import { userNameOf } from './user-names.ts'
@@ -90,9 +91,10 @@ export async function showPool(data: PooledData, signal: AbortSignal): Promise<b
         (await host.storage.volume(name.volume, signal))?.Labels?.[POOL_LABEL] === pool.name)
     const names: Record<string, DataPlace> = {}
     const taken: DataPlace[] = []
+    const compared = comparedKeysOf(host, project.versions.at(-1))
     for (const entry of Object.entries(wanted))
       if (await isOurs(entry)) names[entry[0]] = entry[1]
-      else taken.push(entry[1])
+      else if (!compared.includes(entry[0])) taken.push(entry[1])
     host.takenNames?.byPool.set(project.name, taken)
     await markShown(data, names, index, marks, signal)
     const links = []

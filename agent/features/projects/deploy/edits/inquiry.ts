@@ -1,68 +1,26 @@
 /* Asks the hosts for their state of the writable folders of a deploy, and adds the result of the comparison to its bundle. */
 
 import { posix } from 'node:path'
-import {
-  type ComparisonFacts,
-  compareFolder,
-  pathsIn,
-  type Verdict,
-} from '../../../../../providers/projects/data/edits/comparison.ts'
+import { pathsIn } from '../../../../../providers/projects/data/edits/comparison.ts'
 import { nestedPlace } from '../../../../../providers/projects/data/places.ts'
 import { splitKey } from '../../../../../providers/projects/model/data-keys.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { isRemoved, versionOf } from '../../../../../providers/projects/model/record.ts'
 import type { Bundle, DeployedFolder, Version } from '../../../../../providers/projects/model/version.ts'
 import { excessOf, isPlainPath } from '../../../../../providers/projects/spec/bounds.ts'
-import type { OfferedFolder } from '../../../../../providers/projects/spec/collecting/writable.ts'
-import { pathBelow, tidy } from '../../../../../providers/projects/spec/mounts.ts'
-import { type FileState, type FolderState, stateOf } from '../../../../../providers/restic/file-edits.ts'
+import type { FolderState } from '../../../../../providers/restic/file-edits.ts'
 import { compareText } from '../../../../../runtime/text.ts'
 import { LEVEL } from '../../../../cluster/levels/table.ts'
 import { badRequest } from '../../../../http/base/errors.ts'
 import type { ProjectsContext } from '../../api/context.ts'
-import type { DeployRequest } from '../../api/deploy/answers.ts'
 import type { DeployInquiry, ProjectInquiry } from '../inquiry.ts'
-
-/** What a deploy has found out about a writable folder. */
-export type FolderFinding = { readonly key: string; readonly hosts: readonly string[] } & (
-  | { readonly kind: 'absent' }
-  /** `unknown`: it may hold data, so it is compared only on request. `unanswered`: it has edits, and no host can tell its state. */
-  | { readonly kind: 'uncompared' | 'unknown' | 'unanswered'; readonly reason: string }
-  | {
-      readonly kind: 'live'
-      readonly node: string
-      readonly hasChanged: boolean
-      readonly folder?: DeployedFolder
-    }
-  | {
-      readonly kind: 'compared'
-      readonly folder: DeployedFolder
-      readonly verdicts: ReadonlyMap<string, Verdict>
-      readonly skipped: readonly string[]
-      readonly hasBase: boolean
-    }
-)
-
-/** The writable folders of one group. The findings hold while `baseVersionOf` its main record has the bundle `baseBundle`. */
-export interface EditsInquiry {
-  readonly baseBundle: string
-  readonly findings: readonly FolderFinding[]
-}
-
-/** The folders in earlier deploys. */
-interface History {
-  readonly baseBundle: string
-  readonly base: readonly DeployedFolder[]
-  /** In the versions that have failed since. */
-  readonly failed: readonly DeployedFolder[]
-}
-
-/** A folder to compare, with its path on each host that has it. */
-interface Candidate {
-  readonly offered: OfferedFolder
-  readonly base: DeployedFolder | undefined
-  readonly roots: ReadonlyMap<string, string>
-}
+import {
+  choiceOf,
+  type FolderCandidate,
+  type FolderFinding,
+  type FolderHistory,
+  judgeFolder,
+} from './judging.ts'
 
 /** People write such files, and programs seldom keep their state in them. */
 const HANDWRITTEN =
@@ -119,7 +77,7 @@ function withFolder(bundle: Bundle, folder: DeployedFolder): Bundle {
   return { ...bundle, writable: [...others, folder].sort((a, b) => compareText(a.key, b.key)) }
 }
 
-function historyOf({ store }: ProjectsContext, name: string): History {
+function historyOf({ store }: ProjectsContext, name: string): FolderHistory {
   const project = store.projects.values.get(name)
   const base = baseVersionOf(project)
   const foldersOf = ({ bundle }: Version) => store.bundle(bundle)?.writable ?? []
@@ -136,7 +94,7 @@ function historyOf({ store }: ProjectsContext, name: string): History {
 async function findingsOf(
   context: ProjectsContext,
   group: DeployInquiry,
-  history: History,
+  history: FolderHistory,
   signal: AbortSignal,
 ): Promise<FolderFinding[]> {
   const sorted = group.analysis.shape.data
@@ -158,7 +116,7 @@ async function findingsOf(
   }
   await Promise.all([...new Set(candidates.flatMap(({ roots }) => [...roots.keys()]))].map(ask))
   return sorted.map((each) =>
-    'offered' in each ? judge(each, states.get(each) ?? new Map(), history, group.request) : each,
+    'offered' in each ? judgeFolder(each, states.get(each) ?? new Map(), history, group.request) : each,
   )
 }
 
@@ -166,9 +124,9 @@ async function findingsOf(
 function sortOut(
   context: ProjectsContext,
   group: DeployInquiry,
-  history: History,
+  history: FolderHistory,
   key: string,
-): FolderFinding | Candidate | null {
+): FolderFinding | FolderCandidate | null {
   const [{ request, survey }, { node }, { rest }] = [group, context, splitKey(key)]
   const offered = request.writableFolders?.find((each) => each.key === key)
   const base = history.base.find((each) => each.key === key)
@@ -218,65 +176,4 @@ function rootsOf(
       return place !== null && place !== 'scattered' && 'path' in place ? [[node, place.path] as const] : []
     }),
   )
-}
-
-function judge(
-  { offered, base, roots }: Candidate,
-  answers: ReadonlyMap<string, FolderState | 'unsupported' | null>,
-  { baseBundle, failed }: History,
-  request: DeployRequest,
-): FolderFinding {
-  const { key, skipped } = offered
-  const [paths, hosts] = [pathsIn(offered, base), [...roots.keys()]]
-  const states = [...answers].flatMap(([node, state]) =>
-    state === null || state === 'unsupported' ? [] : { node, ...state },
-  )
-  const oldOf = (path: string) => base?.files.find((each) => each.path === path)
-  const compare = (liveOf: ComparisonFacts['liveOf']) =>
-    compareFolder({ offered, base, baseBundle, liveOf, choiceOf: (path) => choiceOf(request, key, path) })
-  const changes = base ? [...compare((path) => [stateOf(oldOf(path)?.base64)]).verdicts.values()] : []
-  const live = states.find(({ identity }) => identity === offered.identity)
-  if (live !== undefined)
-    return { key, hosts, kind: 'live', node: live.node, hasChanged: changes.includes('changed') }
-  const unable = hosts.find((node) => answers.get(node) === 'unsupported')
-  if (unable !== undefined)
-    return {
-      key,
-      hosts,
-      kind: 'uncompared',
-      reason: `${unable} runs Podman, or its agent runs in a container`,
-    }
-  if (hosts.length > 0 && states.length === 0) {
-    const kind = changes.some((verdict) => verdict !== 'kept') ? 'unanswered' : 'uncompared'
-    return { key, hosts, kind, reason: `the live folder on ${hosts.join(', ')} cannot be read now` }
-  }
-  const failedFiles = failed.flatMap((each) => (each.key === key ? each.files : []))
-  const liveOf = (path: string): FileState[] => {
-    const old = oldOf(path)
-    // A host takes back what a failed version has left before it writes anything else.
-    const isLeftOver = (state: FileState): boolean =>
-      failedFiles.some(
-        (each) => each.path === path && each.edit !== old?.edit && stateOf(each.base64) === state,
-      )
-    const seen = states.map(({ files }) => files[paths.indexOf(path)] ?? null)
-    const isComplete = hosts.length > 0 && seen.length === hosts.length
-    return [
-      ...seen.map((state) => (isLeftOver(state) ? stateOf(old?.base64) : state)),
-      ...(isComplete ? [] : [stateOf(old?.base64)]),
-    ]
-  }
-  return { key, hosts, kind: 'compared', ...compare(liveOf), skipped, hasBase: base !== undefined }
-}
-
-/** Returns what the user has chosen for a file. The longest path that covers it counts, and keeping wins a tie. */
-export function choiceOf(
-  { keepLive = [], overwrite = [] }: DeployRequest,
-  key: string,
-  path: string,
-): 'keep' | 'overwrite' | undefined {
-  const file = posix.join(splitKey(key).rest, path)
-  const longest = (named: readonly string[]): number =>
-    Math.max(0, ...named.map(tidy).map((each) => (pathBelow(each, file) === null ? 0 : each.length)))
-  if (longest(overwrite) > longest(keepLive)) return 'overwrite'
-  return longest(keepLive) > 0 ? 'keep' : undefined
 }

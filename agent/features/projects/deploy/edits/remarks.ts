@@ -15,7 +15,8 @@ import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployPlan, PlanNote, Refusal } from '../../api/deploy/answers.ts'
 import type { DeployInquiry } from '../inquiry.ts'
 import { notesOf } from '../notes.ts'
-import { baseVersionOf, choiceOf, type FolderFinding } from './inquiry.ts'
+import { baseVersionOf } from './inquiry.ts'
+import { choiceOf, type FolderFinding } from './judging.ts'
 
 const NAMED_MAX = 10
 
