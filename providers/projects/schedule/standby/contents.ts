@@ -2,7 +2,7 @@
 
 import { isOnlyRead } from '../../data/account/uses.ts'
 import { historyOf, originsOf } from '../../data/origins.ts'
-import type { ItemSighting } from '../../data/standby/sighting.ts'
+import type { ItemSighting, Sightings } from '../../data/standby/sighting.ts'
 import { type RefusalCause, RefusedFor } from '../../model/amendment.ts'
 import { areOverlapping, itemText, selectorOf, selects } from '../../model/data-keys.ts'
 import { addressOf } from '../../model/groups.ts'
@@ -14,12 +14,29 @@ import type { DataItem, ProjectShape } from '../../model/version.ts'
 import { belongsToHost } from '../../spec/mounts.ts'
 import { type Cluster, statusOf } from '../cluster.ts'
 import { refused } from '../placement-change.ts'
-import type { StandbyOrder, StandbyWish } from './wish.ts'
+
+/** What the flags of a deploy say about the contents of the pool. */
+export interface ContentsWish {
+  /** What to add to the pool, in the form that `selects` reads. */
+  readonly includes?: readonly string[] | undefined
+  /** What to keep out of the pool, in the same form. */
+  readonly excludes?: readonly string[] | undefined
+  /** The wish comes from the file, so `includes` must name each path that the version needs in the pool. */
+  readonly isComplete?: boolean
+}
+
+/** What the hosts and the files say about those contents. */
+export interface ContentsFacts {
+  /** What the hosts have of the items that this deploy includes or excludes, or should. */
+  readonly sightings?: Sightings
+  /** As `Analysis.creatable`. */
+  readonly creatable?: readonly string[]
+}
 
 /** Returns the items of the files that stay out of the pool. Where both options select an item, the longer value counts. */
 export function itemsToExclude(
   { data }: ProjectShape,
-  wish: StandbyWish,
+  wish: ContentsWish,
   keysInForce: readonly string[],
 ): readonly DataItem[] {
   const { includes = [], excludes = [], isComplete } = wish
@@ -45,7 +62,7 @@ export function includedBy(selectors: readonly string[], shape: ProjectShape | u
 /** Refuses the values of both options that select nothing, or contradict each other. @throws ProjectError `PRJ_REFUSED` */
 export function requireKnownItems(
   project: Project,
-  { includes = [], excludes = [], isComplete }: StandbyWish,
+  { includes = [], excludes = [], isComplete }: ContentsWish,
 ): void {
   const both = includes.find((each) => excludes.includes(each))
   if (both !== undefined) throw refused(`${JSON.stringify(both)} is both included and excluded`, 'choose one')
@@ -73,7 +90,7 @@ export function requireKnownItems(
 export function withExcludedItems(
   project: Project,
   holder: string,
-  order: StandbyOrder,
+  facts: ContentsFacts,
   cluster: Cluster,
 ): Project {
   const data = liveVersions(project).at(-1)?.shape.data ?? []
@@ -84,7 +101,7 @@ export function withExcludedItems(
   if (isPooled(project)) requireSamePool(project, items, ending)
   const added = items
     .filter(({ key }) => !before.some((each) => each.key === key))
-    .map(({ key }) => locate(key, holder, order))
+    .map(({ key }) => locate(key, holder, facts))
   const kept = before.filter(({ key }) => isPooled(project) || items.some((item) => item.key === key))
   const excluded = [...kept, ...added]
   return excluded.length === 0 ? without(project, 'excluded') : { ...project, excluded }
@@ -121,12 +138,12 @@ function requireSamePool(
       throw refused(`${itemText(key)} is in the pool already`, twice)
 }
 
-function locate(key: string, holder: string, order: StandbyOrder): ExcludedItem {
-  const found = sightingsOf(key, order).filter(({ role }) => role !== 'stand-in')
+function locate(key: string, holder: string, facts: ContentsFacts): ExcludedItem {
+  const found = sightingsOf(key, facts).filter(({ role }) => role !== 'stand-in')
   const own = found.find(({ node, content }) => node === holder && content !== 'missing')
   const best =
     found.find(({ role }) => role === 'original') ?? [own ?? [], found].flat().find(mayHaveFiles) ?? own
-  if (order.sightings?.has(holder) === false)
+  if (facts.sightings?.has(holder) === false)
     throw refused(`${holder} did not say where it has ${itemText(key)}`, 'try again when that host answers')
   if (best === undefined) return { key, node: holder }
   return { key, node: best.node, place: best.place, ...(best.content === 'file' && { isFile: true }) }
@@ -136,13 +153,13 @@ function locate(key: string, holder: string, order: StandbyOrder): ExcludedItem 
  * Checks that no path or external volume enters the pool empty while its files are elsewhere, and has the holder create the missing ones.
  * @throws ProjectError `PRJ_REFUSED`
  */
-export function withEnteringItems(project: Project, holder: string, order: StandbyOrder): Project {
+export function withEnteringItems(project: Project, holder: string, facts: ContentsFacts): Project {
   const { rollout, current } = project
   const entering = liveVersions(project).at(-1)?.shape.data.filter(needsInclude) ?? []
-  const causes = entering.flatMap((item) => whyNotEntering(item, project, holder, order) ?? [])
+  const causes = entering.flatMap((item) => whyNotEntering(item, project, holder, facts) ?? [])
   if (causes.length > 0) throw new RefusedFor(causes)
   const creates = entering
-    .filter(({ key }) => order.sightings?.get(holder)?.items[key]?.content === 'missing')
+    .filter(({ key }) => facts.sightings?.get(holder)?.items[key]?.content === 'missing')
     .map(({ key }) => ({ node: holder, key }))
   // The survey of a first deploy knows more, and decides by itself.
   if (rollout === null || current === null || creates.length === 0) return project
@@ -153,9 +170,9 @@ function whyNotEntering(
   { key, volume }: DataItem,
   project: Project,
   holder: string,
-  order: StandbyOrder,
+  facts: ContentsFacts,
 ): RefusalCause | null {
-  const all = sightingsOf(key, order)
+  const all = sightingsOf(key, facts)
   const own = all.find(({ node }) => node === holder)
   const cause = (what: string, remedy: string): RefusalCause => ({
     message: `${itemText(key)} ${what}`,
@@ -174,14 +191,14 @@ function whyNotEntering(
       `would begin empty on ${holder}, while ${other.node} has ${other.content === 'unmounted' ? 'an unmounted disk' : 'files'} there`,
       `copy the files to ${holder}, or run the project on ${other.node}. If it is meant to be empty, put any file into it on ${holder}`,
     )
-  const mayCreate = !own.wasUsed && (volume !== undefined || order.creatable?.includes(key))
+  const mayCreate = !own.wasUsed && (volume !== undefined || facts.creatable?.includes(key))
   if (own.content === 'empty' || mayCreate || project.current === null) return null
   return cause(`is missing on ${holder}`, 'restore or create it there')
 }
 
 function sightingsOf(
   key: string,
-  { sightings }: StandbyOrder,
+  { sightings }: ContentsFacts,
 ): readonly (ItemSighting & { readonly node: string })[] {
   return [...(sightings ?? [])].flatMap(([node, { items }]) => (items[key] ? { ...items[key], node } : []))
 }

@@ -1,4 +1,3 @@
-import type { Sightings } from '../../data/standby/sighting.ts'
 import type { FoundPool } from '../../data/survey.ts'
 import { includesOf } from '../../model/pool-contents.ts'
 import { dataHolderOf, isPooled, poolName, withoutStandby, withStandby } from '../../model/pooled.ts'
@@ -11,6 +10,8 @@ import { place } from '../placing.ts'
 import { refusedByHosts } from '../port-clash.ts'
 import { poolReportOf, standbyCandidates, whyNotStandby } from './choosing.ts'
 import {
+  type ContentsFacts,
+  type ContentsWish,
   includedBy,
   requireAtHolder,
   requireKnownItems,
@@ -20,31 +21,21 @@ import {
 import { requireOneCopy, requirePoolable } from './poolable.ts'
 
 /** What the flags of a deploy say about the standby. Omitted fields keep their values. */
-export interface StandbyWish {
+export interface StandbyWish extends ContentsWish {
   /** `--standby` or `--no-standby`. `on` implies true. */
   readonly isWanted?: boolean | undefined
   /** A host, or `any`. */
   readonly on?: string | undefined
   readonly takeover?: Standby['takeover'] | undefined
-  /** What to add to the pool, in the form that `selects` reads. */
-  readonly includes?: readonly string[] | undefined
-  /** What to keep out of the pool, in the same form. */
-  readonly excludes?: readonly string[] | undefined
-  /** The wish comes from the file, so `includes` must name each path that the version needs in the pool. */
-  readonly isComplete?: boolean
 }
 
-export interface StandbyOrder extends StandbyWish {
+export interface StandbyOrder extends StandbyWish, ContentsFacts {
   /** Names a new pool. Random, and valid in the name of a volume. */
   readonly id: string
   /** Why hosts cannot have a pool for these data, by host, as sentences with the remedy. */
   readonly obstacles?: ReadonlyMap<string, string> | undefined
   /** The size of the present data, if this deploy needs a new pool for them. */
   readonly dataBytes?: number
-  /** What the hosts have of the items that this deploy includes or excludes, or should. */
-  readonly sightings?: Sightings
-  /** As `Analysis.creatable`. */
-  readonly creatable?: readonly string[]
   /** The pool that a removed project of this name has left. The project continues with it. */
   readonly found?: FoundPool | null | undefined
 }
