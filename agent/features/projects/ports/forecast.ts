@@ -77,7 +77,7 @@ function remediesOf(
 ): readonly string[] {
   if (port.cause !== 'no-address') return adviceOf(port, all, floating)
   return [
-    'run `sudo constellation setup --address ADDRESS` on each host, for a floating address that forwards it',
+    'run `sudo constellation setup --address ADDRESS --open-ports` on each host, for a floating address that forwards it',
     ...(mayHaveAddress(port.owner) ? [ownAddressAdvice(port.owner)] : []),
   ]
 }
