@@ -2,7 +2,6 @@ import { isEverywhere } from '../../../../providers/docker/catalog/endpoints.ts'
 import type { Container } from '../../../../providers/docker/engine/container.ts'
 import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
 import { mayForward } from '../../../../providers/projects/model/ports/wishes.ts'
-import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { PortRequest, ProjectHost, ProjectPorts } from '../../../../providers/reach/forwarding/types.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -13,15 +12,9 @@ export function projectPorts(
   store: ProjectStore,
 ): ProjectPorts {
   const source = views.containers?.source
-  // Each question to a DNS server opens a flow, so the ports that a record has admitted are remembered.
-  const admitted = new WeakMap<Project, Set<string>>()
   const isForwarded = ({ project, port, protocol }: PortRequest): boolean => {
     const record = store.projects.values.get(project)
-    if (record === undefined) return false
-    const known = admitted.getOrInsertComputed(record, () => new Set())
-    const name = `${port}/${protocol}`
-    if (!known.has(name) && mayForward(record, port, protocol)) known.add(name)
-    return known.has(name)
+    return record !== undefined && mayForward(record, port, protocol)
   }
   return {
     isForwarded,
