@@ -2,6 +2,7 @@ import { isEverywhere } from '../../../../providers/docker/catalog/endpoints.ts'
 import type { Container } from '../../../../providers/docker/engine/container.ts'
 import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
 import { mayForward } from '../../../../providers/projects/model/ports/wishes.ts'
+import type { Assignment } from '../../../../providers/projects/model/project.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { PortRequest, ProjectHost, ProjectPorts } from '../../../../providers/reach/forwarding/types.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -19,12 +20,12 @@ export function projectPorts(
   return {
     isForwarded,
     hostsOf: (project) =>
-      (store.projects.values.get(project)?.assignments ?? []).flatMap(
-        ({ node, version, role }): ProjectHost[] => {
+      serving(store.projects.values.get(project)?.assignments ?? []).flatMap(
+        ({ node, role }): ProjectHost[] => {
           const member = membership
             .members()
             .find(({ name, status }) => name === node && (status === 'alive' || status === 'suspect'))
-          if (member === undefined || version === null) return []
+          if (member === undefined) return []
           const isReady =
             role !== 'leaving' && store.reports.values.get(`${project}/${node}`)?.state === 'ready'
           return [{ id: member.id, isSuspect: member.status === 'suspect', isReady }]
@@ -48,6 +49,12 @@ export function projectPorts(
       }
     },
   }
+}
+
+/** Returns the copies that may serve. In a move, a container runs on for seconds after its host was told to stop it. */
+function serving(assignments: readonly Assignment[]): readonly Assignment[] {
+  const running = assignments.filter(({ version }) => version !== null)
+  return running.length > 0 ? running : assignments.filter(({ role }) => role !== 'spare')
 }
 
 /** A container on the host's network has no bindings, and nothing would show that the program at its port is the project's. */

@@ -80,3 +80,14 @@ t.test('the hosts are the living ones with a version, and each change is told', 
   seen.notify()
   t.equal(changes, 5)
 })
+
+t.test('a host that is told to stop for a move is asked until its successor has a version', async (t) => {
+  const { ports, records, membership } = setUp()
+  membership.set('n2')
+  const hostsBeside = (successor: object) => {
+    records.set(SSH.project, { ...RECORD, assignments: [{ node: 'n1', version: null }, successor] })
+    return ports.hostsOf(SSH.project).map(({ id }) => id)
+  }
+  t.same(hostsBeside({ node: 'n2', version: null, role: 'spare' }), ['n1'])
+  t.same(hostsBeside({ node: 'n2', version: 1 }), ['n2'])
+})
