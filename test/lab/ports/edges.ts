@@ -103,6 +103,9 @@ export const EDGES: Scene<ProjectSite> = {
       await until(() => [home, dns].every(({ address }) => address?.holders().length === 0), {
         why: 'no host has an own address without a quorum',
       })
+      await until(() => [first, home, dns].every(({ watch }) => watch.hosts.length === 0), {
+        why: 'the projects stop without a quorum',
+      })
       await n1.plugCable()
     })
     await site.mend()
@@ -144,7 +147,7 @@ async function secondIsTold({ site, probes }: PortProject): Promise<void> {
 }
 
 async function drill(site: ProjectSite): Promise<void> {
-  const { routes }: DrillReport = JSON.parse(await site.command('drill n2 --for 35s --yes --json'))
+  const { routes }: DrillReport = JSON.parse(await site.command('drill n2 --for 60s --yes --json'))
   const port = routes.find(({ name }) => name === FORWARDED)
   site.options.tell(`the drill says ${JSON.stringify(routes)}`)
   assert.equal(port?.result, 'up')
