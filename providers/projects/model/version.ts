@@ -41,6 +41,8 @@ export interface DeployedFile {
   readonly isAdded?: true
   /** It was seen only in the live folder. The application may have created it, so its absence elsewhere deletes nothing. */
   readonly isFound?: true
+  /** The live folder had it before the user's did, and no deploy has written it. Its absence deletes nothing either. */
+  readonly isFetched?: true
 }
 
 /** A writable folder whose edits a deploy applies to the live data. */

@@ -3,7 +3,7 @@ import type { WriterReplacement } from '../data/runner-data.ts'
 import { NotYet } from '../model/errors.ts'
 import { isPooled } from '../model/pooled.ts'
 import type { Assignment, Project } from '../model/project.ts'
-import { mountedBy } from '../model/record.ts'
+import { liveVersions, mountedBy } from '../model/record.ts'
 import type { DataItem, Version } from '../model/version.ts'
 import type { CopyContext } from './copy-context.ts'
 import { isTransient, NoData } from './errors.ts'
@@ -153,8 +153,23 @@ async function admit(context: CopyContext, version: Version, { tell, signal }: A
 async function rest(context: CopyContext, attempt: Attempt): Promise<void> {
   if (context.saved.now.running !== null) attempt.tell('stopping')
   await removeCopy(context, attempt.signal)
+  if (!attempt.isRepair) await undoFailedEdits(context, attempt.signal)
   await context.saved.change({ running: null, places: {}, downMs: null })
   await unfence(context, attempt)
+}
+
+/** Outside a pool the journal of an edit stays on this host, so the data must not leave with the files of a failed version. */
+async function undoFailedEdits(context: CopyContext, signal: AbortSignal): Promise<void> {
+  const { project, assignment } = context
+  const [version] = liveVersions(project)
+  const { places = {} } = project.homes.find(({ node }) => node === assignment?.node) ?? {}
+  if (
+    version === undefined ||
+    isPooled(project) ||
+    !Object.keys(places).some((key) => key.startsWith('folder:'))
+  )
+    return
+  await new (await import('./update/edits.ts')).FolderEdits(context, version, places).undoFailed(signal)
 }
 
 async function run(

@@ -16,6 +16,7 @@ const COMPOSE = `services:
     image: localhost/bb:1
     command: [sh, -ec, 'read s </etc/app/app.ini; echo $$s >>/data/starts; [ $$s != broken ]; trap "[ $$s != saves ] || echo saved >/etc/app/app.ini; exit" TERM; sleep 9999 & wait']
     network_mode: none
+    healthcheck: { test: [CMD, sh, -c, 'read s </etc/app/app.ini; [ $$s != interrupted ]'], interval: 1s, retries: 60 }
     volumes: [./conf:/etc/app, ./data:/data]
   other:
     image: localhost/bb:1
@@ -92,6 +93,12 @@ void t.test(
     await desk.run(/(?<=constellation )deploy .*--overwrite .*/.exec(err)?.[0] ?? err)
     t.same([lastStart(), kept('app.ini').includes('saved\n')], ['three', true])
     t.equal(live('data/other'), 'started', 'a service without the folder has run on')
+
+    await deploy('interrupted', ' --detach')
+    await until(() => live('conf/app.ini') === 'interrupted', { within })
+    await desk.run('projects stop shop')
+    t.equal(live('conf/app.ini'), 'three', 'a stop during the deploy takes its edit back')
+    await desk.run('projects start shop')
 
     write(join(dataDir, 'shop'), { 'compose.yaml': COMPOSE, 'conf/app.ini': 'direct\n' })
     t.match(await desk.run(`deploy ${dataDir}/shop`), /is the live folder on n1.*nothing to deploy/s)

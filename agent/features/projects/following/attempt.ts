@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import type { FollowedSource, Project } from '../../../../providers/projects/model/project.ts'
+import { without } from '../../../../providers/projects/model/record.ts'
 import {
   deployCommandOf,
   dueAtMs,
@@ -101,8 +102,8 @@ function outcomeOf(
     const taken = { revision, refusals: [examined.message], retryAtMs: nowMs + UNREAD_RETRY_MS }
     return { project: { ...project, follows: { ...follows, taken } } }
   }
-  const { request, analysis, pinned, from } = examined.groups[0] ?? examined
-  const bundle = storedBundle(context, project, request) ?? ''
+  const { analysis, pinned, from } = examined.groups[0] ?? examined
+  const bundle = knownBundle(context, project, examined) ?? ''
   if (isRepeated(project, { bundle, shape: analysis.shape, images: pinned.images, secrets: {} }))
     return { project: withTaken(project, follows, revision, follows.version) }
   const by = from?.revision.cause === 'fetch' ? `source ${follows.source}` : (from?.revision.by ?? '')
@@ -132,4 +133,23 @@ function withCommands(refusal: Refusal, project: Project, all: readonly Refusal[
     ),
   )
   return { ...refusal, remedy: `keep the application's with \`${keep}\`, or take yours with \`${take}\`` }
+}
+
+/** Returns the name of the stored bundle that has the files of a revision; null if none has. */
+function knownBundle(
+  context: ProjectsContext,
+  project: Followed,
+  { request, groups }: ProjectInquiry,
+): string | null {
+  const findings = groups.flatMap(({ edits }) => edits?.findings ?? [])
+  // The bundle lacks the edits that no host has answered for.
+  if (findings.some(({ kind }) => kind === 'unanswered')) return null
+  // The first comparison after an upgrade must not bring back a version that has failed or was rolled back.
+  const addsNothing =
+    project.follows.version !== project.current &&
+    findings.every((each) => each.kind !== 'compared' || (!each.hasBase && each.verdicts.size === 0))
+  const plain = { ...request, bundle: without(request.bundle, 'writable') }
+  return (
+    storedBundle(context, project, request) ?? (addsNothing ? storedBundle(context, project, plain) : null)
+  )
 }

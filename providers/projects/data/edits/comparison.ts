@@ -66,7 +66,7 @@ export function compareFolder(facts: ComparisonFacts): Comparison {
 
 function compareFile(
   path: string,
-  { offered, base, liveOf, choiceOf }: ComparisonFacts,
+  { offered, base, baseBundle, liveOf, choiceOf }: ComparisonFacts,
 ): { readonly file: DeployedFile; readonly verdict?: Verdict } {
   const [old, mine] = [
     base?.files.find((each) => each.path === path),
@@ -75,21 +75,28 @@ function compareFile(
   const [was, is, choice] = [stateOf(old?.base64), stateOf(mine?.base64), choiceOf(path)]
   const others = liveOf(path).filter((state) => state !== is)
   if (old !== undefined && mine === undefined) {
-    if (was === null || offered.skipped.some((each) => pathBelow(each, path) !== null)) return { file: old }
-    if (old.isFound && choice === undefined && others.length > 0) return { file: old, verdict: 'kept' }
+    if (offered.skipped.some((each) => pathBelow(each, path) !== null)) return { file: old }
+    if ((old.isFound || old.isFetched) && choice === undefined && others.length > 0)
+      return { file: old, verdict: 'kept' }
   }
   const file: DeployedFile = {
     ...(old && without(old, 'isFound')),
     ...{ path, base64: mine?.base64 ?? null, mode: old?.mode ?? mine?.mode ?? 0o644 },
   }
-  if (others.length === 0) return { file }
+  // The files of a source have an author, whereas a folder on a disk may be a copy of the live one.
+  if (others.length === 0)
+    return { file: old === undefined && offered.identity !== undefined ? { ...file, isFetched: true } : file }
   if (choice === 'keep' || (is === was && choice === undefined)) return { file, verdict: 'kept' }
   if (others.includes(NOT_EDITABLE)) return { file, verdict: 'blocked' }
   if (choice === undefined && others.some((state) => state !== was)) return { file, verdict: 'conflict' }
+  // Without an earlier state, a file that is missing among the others may be one that the application has deleted.
+  const mayBeDeleted =
+    base === undefined && baseBundle !== '' && offered.files.some((each) => liveOf(each.path).some(Boolean))
+  if (choice === undefined && mayBeDeleted) return { file, verdict: 'conflict' }
   const isNew = liveOf(path).every((state) => state === null)
   return {
     file: {
-      ...without(file, 'overwrites'),
+      ...without(file, 'overwrites', 'isFetched'),
       ...(choice && { overwrites: true as const }),
       ...(isNew && old === undefined && { isAdded: true as const }),
     },

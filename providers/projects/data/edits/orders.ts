@@ -2,6 +2,8 @@
 
 import { type EditOrder, type FileEdit, stateOf } from '../../../restic/file-edits.ts'
 import { splitKey } from '../../model/data-keys.ts'
+import { isGivenUp } from '../../model/diagnosis.ts'
+import { operationOf } from '../../model/operation.ts'
 import type { Project } from '../../model/project.ts'
 import { versionOf } from '../../model/record.ts'
 import { snapshotsIn } from '../../model/snapshots.ts'
@@ -28,10 +30,12 @@ export function editsBefore(start: VersionStart): DueEdits | null {
   const { rollout } = project
   const from = versionOfData(start)
   const before = from === undefined ? [] : foldersOf(from)
+  // A version that a user ends, or that has waited for its promotion, may have served for days, so the application's changes stay.
+  const isBroken = rollout?.abort !== undefined && !isGivenUp(rollout.abort) && rollout.phase === undefined
   const undo = project.versions
     .filter(({ number }) => hasFailed(project, number) && number > (from?.number ?? 0))
     .filter((each) => foldersOf(each).some(({ key, edit }) => edit?.id !== folderIn(before, key).edit?.id))
-    .map((each) => ({ journal: journalOf(start, each), isForced: each.number === rollout?.to }))
+    .map((each) => ({ journal: journalOf(start, each), isForced: isBroken && each.number === rollout?.to }))
     .reverse()
   const edits = editsSince(start, from)
   return undo.length + edits.length === 0 ? null : { undo, journal: journalOf(start, version), edits }
@@ -48,7 +52,9 @@ function versionOfData({ project, version, running }: VersionStart): Version | u
   const isComing = rollout?.to === version.number && rollout.replacedData === undefined
   if (isComing && rollout.from === null) return undefined
   const newest = running ?? (isComing ? rollout.from : null) ?? version.number
-  const [copy] = snapshotsIn([(move?.kind === 'takeover' && standby?.epochs.at(-1)?.base) || ''])
+  const [copy] = snapshotsIn([
+    (move && operationOf(move) === 'takeover' && standby?.epochs.at(-1)?.base) || '',
+  ])
   const isAfterCopy = (number: number): boolean =>
     copy !== undefined && outcomes.some(({ of, atMs }) => of === number && atMs > copy.atMs)
   return versions.findLast(
@@ -86,9 +92,11 @@ function editsSince(
     const written = files.filter(({ path, base64, edit, isFound }) =>
       isNewHere ? base64 !== null && !isFound : pastOf(path).some((old) => old?.edit !== edit),
     )
-    const added = (pasts.at(-1) ?? []).filter(
-      ({ path, isAdded }) => isRollback && isAdded && !files.some((each) => each.path === path),
+    const unknown = (pasts.at(-1) ?? []).filter(
+      ({ path, edit }) => edit !== undefined && !files.some((each) => each.path === path),
     )
+    // A file whose earlier content is unknown stays, and may need the added ones.
+    const added = isRollback && unknown.every(({ isAdded }) => isAdded) ? unknown : []
     return [...written, ...added.map((file) => ({ ...file, base64: null }))].map(
       ({ path, base64, mode, edit, overwrites }): FileEdit => ({
         ...{ folder: splitKey(key).rest, path, base64, mode },

@@ -47,6 +47,12 @@ export class FolderEdits {
     await this.#ifPossible(this.#carryOut(undoing(this.#due), stop, signal), signal)
   }
 
+  /** Takes back only the edits of failed versions. The copy must have no containers. */
+  async undoFailed(signal: AbortSignal): Promise<void> {
+    if (this.#due?.undo.length)
+      await this.#ifPossible(this.#write({ ...this.#due, edits: [] }, false, signal), signal)
+  }
+
   /** Waits a bounded time until the standby, if there is one, has the edits of a rollout. */
   async replicate(signal: AbortSignal): Promise<void> {
     const { project } = this.#context
@@ -97,7 +103,7 @@ export class FolderEdits {
     )
   }
 
-  async #ifPossible(work: Promise<void>, signal: AbortSignal): Promise<void> {
+  async #ifPossible(work: Promise<unknown>, signal: AbortSignal): Promise<void> {
     const {
       name,
       with: { log },

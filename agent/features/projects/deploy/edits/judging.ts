@@ -30,6 +30,8 @@ export type FolderFinding = { readonly key: string; readonly hosts: readonly str
       readonly folder: DeployedFolder
       readonly verdicts: ReadonlyMap<string, Verdict>
       readonly skipped: readonly string[]
+      /** The files that have become executable here, or are so no longer. */
+      readonly otherModes: readonly string[]
       readonly hasBase: boolean
     }
 )
@@ -90,7 +92,9 @@ export function judgeFolder(
   const liveOf = (path: string): FileState[] => {
     const old = oldOf(path)
     // A host takes back what a failed version has left before it writes anything else.
+    const isEdited = offered.files.find((each) => each.path === path)?.base64 !== (old?.base64 ?? undefined)
     const isLeftOver = (state: FileState): boolean =>
+      isEdited &&
       failedFiles.some(
         (each) => each.path === path && each.edit !== old?.edit && stateOf(each.base64) === state,
       )
@@ -101,7 +105,18 @@ export function judgeFolder(
       ...(isComplete ? [] : [stateOf(old?.base64)]),
     ]
   }
-  return { key, hosts, kind: 'compared', ...compare(liveOf), skipped, hasBase: base !== undefined }
+  const otherModes = offered.files.flatMap(({ path, mode }) =>
+    (mode ^ (oldOf(path)?.mode ?? mode)) & 0o100 ? path : [],
+  )
+  return {
+    key,
+    hosts,
+    kind: 'compared',
+    ...compare(liveOf),
+    skipped,
+    otherModes,
+    hasBase: base !== undefined,
+  }
 }
 
 /** Returns what the user has chosen for a file. The longest path that covers it counts, and keeping wins a tie. */

@@ -70,7 +70,7 @@ export function editNotes(inquiry: DeployInquiry, project: Project, node: string
     if (finding.kind === 'absent')
       return notesOf(
         'absent-folder',
-        `${folder} has no files here, so the live ones stay; to edit them, put a checkout in its place, or fetch them with \`constellation projects cp\``,
+        `${folder} has no files here, so the live ones stay; to edit them, delete the empty folder or link, and put a checkout there or run \`${fetchCommand(inquiry, name, finding.key)}\``,
       )
     if (finding.kind === 'live')
       return notesOf(
@@ -91,12 +91,24 @@ export function editNotes(inquiry: DeployInquiry, project: Project, node: string
       ),
       ...notesOf(
         'skipped-file',
+        finding.otherModes.length > 0 &&
+          `a deploy keeps the mode of ${abridged(
+            finding.otherModes.map((path) => shown(finding.key, path)),
+            NAMED_MAX,
+          )}; run chmod with \`constellation projects exec\``,
         skipped.length > 0 &&
           `links, logs and folders of data are neither compared nor copied: ${printable(abridged(skipped, NAMED_MAX))}`,
       ),
     ]
   }
   return [...(inquiry.edits?.findings ?? []).flatMap(ofFinding), ...unusedFolderNotes(inquiry, project, node)]
+}
+
+function fetchCommand({ analysis }: DeployInquiry, project: string, key: string): string {
+  const [source = 'SERVICE:PATH'] = analysis.shape.services.flatMap(({ name, mounts = [] }) =>
+    mounts.flatMap((mount) => (mount.key === key && !mount.subpath ? `${name}:${mount.target}` : [])),
+  )
+  return `constellation projects cp ${[project, source, shown(key)].map(shellQuote).join(' ')}`
 }
 
 function conflictsIn(finding: FolderFinding): Refusal[] {

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { cpSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
+import { chmodSync, cpSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import t from 'tap'
 import { LEVEL } from '../../../../../agent/cluster/levels/table.ts'
@@ -124,6 +124,7 @@ t.test('without an earlier state the user decides, once all members can write ed
   await run(requestOf(compose), { homes: homesOn('n1') })
   write(rootOn('n1'), { a: '1' })
   t.match(await deploy({ a: '2' }), { code: 1, err: /no earlier deploy tells/ })
+  t.match(await deploy({ a: '1', install: '' }), { code: 1, err: /install: .*no earlier deploy tells/ })
   context.levels.refusal = (level) => (level >= LEVEL.folderEdits ? 'upgrade n3' : null)
   t.match(await deploy({ a: '2' }), { code: 0, out: /not compared since a member runs/ })
 })
@@ -156,7 +157,7 @@ t.test(
       const standby = { epochs: [{ base: '1-19700101T000006500Z-v1-copy' }] }
       const taken = {
         homes: homesOn('n2'),
-        move: { kind: 'takeover' },
+        move: { kind: 'forced-takeover' },
         standby,
         outcomes: [{ of: 2, atMs: 7_000 }],
       }
@@ -182,6 +183,7 @@ t.test('what a failed version has left is no conflict, and a change after the pl
   await deploy({ a: 'broken', b: '2' })
   await start()
   await change({ rollout: null, failed: [2] })
+  t.match(await deploy({ a: '1' }, '--dry-run --overwrite conf'), { out: /changed: .\/conf\/a/ })
   await rollOut({ a: '2', b: '2' })
   t.same([live('a'), live('b')], ['2', '2'])
   await deploy({ a: '3', b: '3' })
@@ -242,6 +244,9 @@ t.test('a followed source brings its edits, and reports a conflict with both com
   ])
   await follow({ overwrite: ['./conf/a'] }).then(finish)
   t.equal(live('a'), '3')
+  context.accounts.folderStates = async () => []
+  await push('4')
+  t.match(record().follows.taken, { refusals: [/cannot be read now/], retryAtMs: Number })
 })
 
 t.test('an older agent gets the request without the folders, and the plan says so', async (t) => {
@@ -257,3 +262,39 @@ t.test('an older agent gets the request without the folders, and the plan says s
   )
   t.match(plan.notes, [{ message: /copies no edits/ }])
 })
+
+t.test('a fetched file is deleted only on request, and a new mode is named', async (t) => {
+  const { rollOut, command, live, rootOn } = await editsSite(t)
+  await rollOut({ a: '1' })
+  chmodSync(join(rootOn('laptop'), 'a'), 0o755)
+  t.match(await command(''), { out: /keeps the mode of .\/conf\/a.*nothing to deploy, but/s })
+  write(rootOn('n1'), { key: 'generated' })
+  await rollOut({ a: '1', key: 'generated' })
+  await rollOut({ a: '1' })
+  await rollOut({ a: '1' }, '--keep-live conf/key')
+  t.equal(live('key'), 'generated')
+  await rollOut({ a: '1' }, '--overwrite conf/key')
+  t.equal(live('key'), '')
+})
+
+t.test(
+  'a rollback by the user keeps what the application has written, and what it cannot undo whole',
+  async (t) => {
+    const { run, compose, homesOn, rollOut, deploy, live, rootOn, root, start, change, record } =
+      await editsSite(t)
+    await run(requestOf(compose), { homes: homesOn('n1') })
+    write(rootOn('n1'), { a: '1' })
+    await rollOut({ a: 'include b', b: '2' }, '--overwrite conf')
+    await deploy({ a: '3', b: '3' })
+    await start()
+    write(rootOn('n1'), { a: 'theirs' })
+    await change({ rollout: { ...record().rollout, step: 'waiting' } })
+    await root('POST /api/v1/projects/shop/rollback', {})
+    await start()
+    t.same([live('a'), live('b')], ['theirs', '2'])
+    await change({ rollout: null, failed: [3] })
+    await root('POST /api/v1/projects/shop/rollback', { to: 1 })
+    await start()
+    t.same([record().rollout.to, live('b')], [4, '2'])
+  },
+)
