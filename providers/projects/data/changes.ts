@@ -83,7 +83,7 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
     )
       note(`${itemText(item.key)} is new, and begins empty`, 'nothing to do if that is meant')
   }
-  for (const item of after.data.filter(({ scope }) => scope === 'local')) {
+  for (const item of after.data.filter(({ scope }) => scope === 'local' || scope === 'excluded')) {
     const name = item.volume?.name
     const isKnown = origins.get(item.key)?.key === item.key && origins.get(item.key)?.kind !== 'new'
     if (name && isKnown && !namesOf(item.key, history).includes(name))

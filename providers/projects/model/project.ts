@@ -69,6 +69,8 @@ export interface ExcludedItem {
   readonly place?: DataPlace
   /** An empty folder cannot stand in for a file, so every host must have its own. */
   readonly isFile?: true
+  /** The entry comes from a backup. A host of that name may be a new one, and starts even if it lacks the place. */
+  readonly isRestored?: true
 }
 
 /** What one host is to do for a project. A host without an assignment removes its containers, and keeps its data. */

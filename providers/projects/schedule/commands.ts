@@ -102,7 +102,7 @@ export interface DataDeletion {
 
 /** Compose never deletes an external volume, and the pool has its only current data. */
 function requireNoExternalVolume(project: Project): void {
-  if (!isPooled(project) || project.current === null) return
+  if (!isPooled(project)) return
   const volume = project.standby.includes.find((each) => project.homes[0]?.places[`volume:${each}`])
   if (volume !== undefined)
     throw refused(

@@ -12,7 +12,7 @@ import { isMovedTogether } from './operations/together.ts'
 import { place } from './placing.ts'
 import { scale } from './scaling.ts'
 import { chooseStandby } from './standby/choosing.ts'
-import { beginPoolMove, recordEpoch } from './standby/switching.ts'
+import { beginPoolMove, endExclusions, recordEpoch } from './standby/switching.ts'
 import { arm, takeOver } from './standby/takeover.ts'
 import { whyUnreadable } from './unreadable.ts'
 
@@ -36,7 +36,8 @@ export function decideBeforeRollout(project: Project, cluster: SchedulerView): P
 }
 
 /** Begins a takeover or another operation on the pool of a record, and arms its standby. */
-export function decideAfterRollout(project: Project, cluster: SchedulerView): Project {
+export function decideAfterRollout(record: Project, cluster: SchedulerView): Project {
+  const project = endExclusions(record)
   return project.standby === undefined ? project : inOrder([takeOver, beginPoolMove, arm], project, cluster)
 }
 

@@ -150,7 +150,7 @@ function unpooledNotes({ excluded = [] }: Project, { items, version }: BackupMan
       .filter(({ key }) => items.some((item) => item.key === key && !item.isExcluded))
       .map(
         ({ key, node }) =>
-          `On ${node}, ${itemText(key)} is excluded from the standby and stays as it is. \`constellation projects cp --backup\` gets its files from the backup.`,
+          `The restore leaves out ${itemText(key)} of ${node}, which is excluded from the standby. \`constellation projects cp --backup\` gets its files from the backup.`,
       ),
   ]
 }

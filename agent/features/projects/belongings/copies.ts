@@ -2,6 +2,7 @@
 
 import { addressOf, projectOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { excludedOf, itemsText } from '../../../../providers/projects/model/pool-contents.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { copiesOf, withHostReplaced } from '../../../../providers/projects/model/record.ts'
 import { isLost, serves } from '../../../../providers/projects/schedule/cluster.ts'
@@ -65,6 +66,25 @@ export function copyBelongings(record: Project, replacement: Replacement): reado
       ? [`if a target has backups all the same, on a mounted share or from an earlier cluster, ${restore}`]
       : []),
   )
+}
+
+/** Lists the items on the host that are excluded from the standby, and that therefore neither a copy nor a backup has. */
+export function excludedBelongings(
+  record: Project,
+  { leaving: { name, isAlive } }: Replacement,
+): readonly Belonging[] {
+  const items = excludedOf(record).filter(({ node }) => node === name)
+  if (items.length === 0) return []
+  const steps = isAlive
+    ? [
+        `while the project is on ${name}, deploy it with --no-standby, and then once more, which ends the exclusion`,
+        'then a move takes these files along, and you can add the standby again',
+      ]
+    : [
+        `start ${name} again to read them, or put your own copy on the project's host and deploy again once ${name} is forgotten`,
+      ]
+  const text = `${itemsText(items)} of "${addressOf(record)}", which its standby and its backups omit`
+  return [{ kind: 'data', state: isAlive ? 'needed' : 'optional', text, steps }]
 }
 
 /** Lists the snapshots with unsent writes that the host has reported. */

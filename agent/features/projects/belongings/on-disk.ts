@@ -74,7 +74,7 @@ async function unusedData(
       each.places.flatMap(({ role, place }) => (role === 'scratch' ? placeId(each.node, place) : [])),
     )
   const cluster = context.clusterOf()
-  const isRecorded = ({ state, group, place }: AccountEntry): boolean =>
+  const isRecorded = ({ state, group, key, place }: AccountEntry): boolean =>
     state === 'unsent'
       ? records.has(group) &&
         'pool' in place &&
@@ -82,7 +82,10 @@ async function unusedData(
           .poolsOf(group)
           .get(node)
           ?.unsent.includes(place.snapshot ?? '') === true
-      : state === 'live' && records.get(group)?.homes.some((home) => home.node === node) === true
+      : state === 'live' &&
+        [records.get(group)?.homes, records.get(group)?.excluded?.filter((each) => each.key === key)]
+          .flat()
+          .some((each) => each?.node === node)
   const own = places.filter(
     (each) => each.node === node && !disposable.includes(each.id) && !isRecorded(each),
   )

@@ -11,7 +11,7 @@ import type { ProjectsContext } from '../api/context.ts'
 import { isCurrent } from '../deploy/records.ts'
 import { declaredInForce } from '../deploy/settings/in-force.ts'
 import { backupBelongings } from './backups.ts'
-import { copyBelongings, unsentWrites } from './copies.ts'
+import { copyBelongings, excludedBelongings, unsentWrites } from './copies.ts'
 import { settingBelongings } from './settings.ts'
 import { archiveStep, type Replacement } from './steps.ts'
 
@@ -40,6 +40,7 @@ export async function recordedBelongings(
     for (const record of groups)
       found.push(
         ...unsentWrites(record, replacement),
+        ...excludedBelongings(record, replacement),
         ...copyBelongings(record, replacement),
         ...settingBelongings({ record, main, declared }, replacement),
         ...images(record, replacement),

@@ -64,7 +64,11 @@ export async function inquireStandby(
   return {
     analysis: { ...analysis, shape },
     survey: survey && pooled ? withoutItems(survey, keys) : survey,
-    standby: { ...order, ...(sightings && { sightings, creatable: analysis.creatable }) },
+    standby: {
+      ...order,
+      hasBackups: context.store.backups.values.has(shape.split?.project ?? name),
+      ...(sightings && { sightings, creatable: analysis.creatable }),
+    },
   }
 }
 

@@ -24,14 +24,14 @@ export function takenNameFindings(node: string, projects: Iterable<Project>, tak
   })
 }
 
-/** Reports the files that projects have left on this host in place of their excluded items. @throws DockerError */
+/** Reports the files that projects have left on this host in place of their excluded items, by project. @throws DockerError */
 export async function standInFindings(
   host: DataHost,
   projects: Iterable<Project>,
   signal: AbortSignal,
-): Promise<Finding[]> {
+): Promise<ReadonlyMap<string, Finding>> {
   const { node } = host
-  const findings: Finding[] = []
+  const findings = new Map<string, Finding>()
   for (const project of projects) {
     const places = await writtenStandIns(host, project, signal)
     if (places.length === 0) continue
@@ -39,7 +39,8 @@ export async function standInFindings(
       places.map((place) => placeText(place)),
       3,
     )} on ${node}`
-    findings.push(
+    findings.set(
+      project.name,
       withNames(
         finding('project-excluded-writes', { node, subject: project.name, seen }),
         projectOf(project),

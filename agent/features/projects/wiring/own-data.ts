@@ -154,11 +154,10 @@ export function setUpOwnData(
   )
   host.run('moves of data', new Mover(own, { store, standbys, connect: dialerOf(host, PURPOSE) }))
   const links = new FolderLinks(own)
-  let ofStandIns: Finding[] = []
+  let ofStandIns: ReadonlyMap<string, Finding> = new Map()
   // A project that has come back since the last look uses those files again, so nobody may be told to remove them.
-  const isAway = ({ subject }: Finding): boolean =>
-    store.projects.values.get(subject ?? '')?.homes[0]?.node !== node
-  host.findings.add({ find: () => ofStandIns.filter(isAway) })
+  const isAway = (name: string): boolean => store.projects.values.get(name)?.homes[0]?.node !== node
+  host.findings.add({ find: () => [...ofStandIns].flatMap(([name, found]) => (isAway(name) ? found : [])) })
   const linking = new Loop(
     { retryMs: RETRY_MS },
     {

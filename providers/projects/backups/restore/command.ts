@@ -148,8 +148,10 @@ function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cl
     ...begun(name, null),
     ...forwardingOf(saved),
     ...(folders && !content.shape.isolation && { folders }),
-    // A host of that name may be a new one, and must start even if it lacks the place.
-    ...(excluded && !content.shape.isolation && { excluded: excluded.map((each) => without(each, 'place')) }),
+    ...(excluded &&
+      !content.shape.isolation && {
+        excluded: excluded.map((each) => ({ ...each, isRestored: true as const })),
+      }),
     healthyWithinMs,
     placement: content.shape.isolation ? DEFAULT_PLACEMENT : fits ? placement : loose,
   }

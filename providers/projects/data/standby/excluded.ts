@@ -31,9 +31,12 @@ export function excludedChoice(
   }
   const place = entry?.place ?? used
   if (item.volume?.hasDriver) return { item, place: place ?? usual, ifMissing: 'leave' }
-  return place
-    ? { item, place, ifMissing: 'refuse' }
-    : { item, place: usual, ifMissing: 'create', isInUse: true }
+  const mayBeNew = place === undefined || (entry?.isRestored && !entry.isFile && used === undefined)
+  return {
+    item,
+    place: place ?? usual,
+    ...(mayBeNew ? { ifMissing: 'create', isInUse: true } : { ifMissing: 'refuse' }),
+  }
 }
 
 /** Returns `UsedMark.excluded` after a start with these items. @throws DockerError */

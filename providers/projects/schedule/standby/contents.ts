@@ -49,13 +49,17 @@ export function itemsToExclude(
   })
 }
 
-/** Returns the entries of `Standby.includes` that these values select. A parent folder selects nothing that belongs to the host. */
+/** Returns the entries of `Standby.includes` that these values select. A wide parent such as `/` selects nothing that belongs to the host. */
 export function includedBy(selectors: readonly string[], shape: ProjectShape | undefined): readonly string[] {
   if (shape === undefined) return []
   return shape.data.filter(needsInclude).flatMap((item) => {
     const own = selectorOf(item.key)
     const isOfHost = belongsToHost(own, isOnlyRead(shape, item.key))
-    return selectors.some((each) => (isOfHost ? each === own : selects(each, item))) ? own : []
+    return selectors.some(
+      (each) => selects(each, item) && (!isOfHost || each === own || belongsToHost(each, true)),
+    )
+      ? own
+      : []
   })
 }
 
@@ -102,8 +106,8 @@ export function withExcludedItems(
   const added = items
     .filter(({ key }) => !before.some((each) => each.key === key))
     .map(({ key }) => locate(key, holder, facts))
-  const kept = before.filter(({ key }) => isPooled(project) || items.some((item) => item.key === key))
-  const excluded = [...kept, ...added]
+  // The running version needs its entries until the new one has succeeded, so only `endExclusions` drops them.
+  const excluded = [...before, ...added]
   return excluded.length === 0 ? without(project, 'excluded') : { ...project, excluded }
 }
 

@@ -7,7 +7,7 @@ import { historyOf, originsOf } from '../../data/origins.ts'
 import type { HostSighting, Sightings } from '../../data/standby/sighting.ts'
 import { adding, type RefusalCause, RefusedFor } from '../../model/amendment.ts'
 import { areOverlapping, itemText, selectorOf } from '../../model/data-keys.ts'
-import { needsInclude } from '../../model/pool-contents.ts'
+import { excludedOf, needsInclude } from '../../model/pool-contents.ts'
 import { dataHolderOf, isPooled } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { liveVersions } from '../../model/record.ts'
@@ -21,7 +21,12 @@ import { refused } from '../placement-change.ts'
  * @param sightings what the hosts have of the items, which decides the proposal for each
  * @throws ProjectError `PRJ_REFUSED`
  */
-export function requirePoolable(project: Project, sightings: Sightings = new Map(), dataBytes = 0): void {
+export function requirePoolable(
+  project: Project,
+  sightings: Sightings = new Map(),
+  dataBytes = 0,
+  hasBackups = false,
+): void {
   const { standby, excluded = [] } = project
   if (standby === undefined) return
   requireOneCopy(project)
@@ -36,7 +41,9 @@ export function requirePoolable(project: Project, sightings: Sightings = new Map
         'deploy with --no-standby first',
       )
     if (scope !== 'local') continue
-    const near = excluded.find((each) => each.key !== key && areOverlapping(each.key, key))
+    const near = (isPooled(project) ? excluded : excludedOf(project)).find(
+      (each) => each.key !== key && areOverlapping(each.key, key),
+    )
     if (near !== undefined)
       throw refused(
         `${itemText(key)} shares files with ${itemText(near.key)}, which is excluded from the standby`,
@@ -52,7 +59,10 @@ export function requirePoolable(project: Project, sightings: Sightings = new Map
   const roomOfStandby = others.length === 0 ? Infinity : Math.max(...others.map(([, each]) => each.freeBytes))
   const room = own && { ...own, freeBytes: Math.min(own.freeBytes, roomOfStandby) }
   const fresh = outside.filter(({ key }) => !(key in pooled))
-  throw new RefusedFor(causesOf(outside, reasonsToExclude(fresh, shape, room, dataBytes)))
+  const saved = historyOf(project).running.flatMap(({ key, scope }) =>
+    hasBackups && scope === 'local' && !isOnlyRead(shape, key) ? key : [],
+  )
+  throw new RefusedFor(causesOf(outside, reasonsToExclude(fresh, shape, room, dataBytes), saved))
 }
 
 /** Tells whether a pool with these includes would lack a local item. */
@@ -93,7 +103,12 @@ function fits(bytes: number, host: HostSighting | undefined): boolean {
   return poolBytesFor(bytes) <= (host?.freeBytes ?? Infinity)
 }
 
-function causesOf(items: readonly DataItem[], reasons: ReadonlyMap<string, string>): readonly RefusalCause[] {
+/** @param saved the keys of the written items that backups have now. Only the user may take those out of the backups */
+function causesOf(
+  items: readonly DataItem[],
+  reasons: ReadonlyMap<string, string>,
+  saved: readonly string[],
+): readonly RefusalCause[] {
   const keys = items.flatMap(({ key }) => (reasons.has(key) ? [] : key))
   const flags = keys.map((key) => `--standby-include ${JSON.stringify(selectorOf(key))}`).join(' ')
   const including = {
@@ -103,11 +118,13 @@ function causesOf(items: readonly DataItem[], reasons: ReadonlyMap<string, strin
   }
   const excluding = [...reasons].map(([key, reason]) => ({
     message: `a standby would lack ${itemText(key)}, which ${reason}`,
-    remedy: `leave it on its host with --standby-exclude ${JSON.stringify(selectorOf(key))}, or list it under x-constellation as shared if all hosts see the same files`,
-    amendment: {
-      ...adding('--standby-exclude', selectorOf(key)),
-      caveat: `the standby takes over without ${itemText(key)}, and backups omit it`,
-    },
+    remedy: `leave it on its host with --standby-exclude ${JSON.stringify(selectorOf(key))}${saved.includes(key) ? ', which ENDS its backups' : ''}, or list it under x-constellation as shared if all hosts see the same files`,
+    ...(!saved.includes(key) && {
+      amendment: {
+        ...adding('--standby-exclude', selectorOf(key)),
+        caveat: `the standby takes over without ${itemText(key)}, and backups omit it`,
+      },
+    }),
   }))
   return keys.length === 0 ? excluding : [including, ...excluding]
 }

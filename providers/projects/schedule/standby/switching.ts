@@ -1,6 +1,7 @@
 import { mayBegin } from '../../model/conflicts.ts'
 import { modeOf } from '../../model/mode.ts'
 import type { PoolMoveKind } from '../../model/operation.ts'
+import { excludedOf } from '../../model/pool-contents.ts'
 import {
   dataHolderOf,
   epochOf,
@@ -10,7 +11,7 @@ import {
   withStandby,
 } from '../../model/pooled.ts'
 import type { Move, Project } from '../../model/project.ts'
-import { newAssignment, versionOf, withAssignment } from '../../model/record.ts'
+import { newAssignment, withAssignment, without } from '../../model/record.ts'
 import { type Cluster, isShuttingDown, nodeOf, type SchedulerView, statusOf } from '../cluster.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { wayBackOf } from '../way-back.ts'
@@ -66,7 +67,6 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
   if (standby === undefined || current === null) return project
   const mayConvert = mayBegin('convert', project)
   if (mayConvert && !modeOf(project).hasLocalData) return withoutStandby(project)
-  if (mayConvert && !isPooled(project) && hasFailedExclusion(project)) return withoutStandby(project)
   if (statusOf(cluster, dataHolderOf(project)) !== 'up') return project
   if (mayConvert && !isPooled(project)) return withPoolMove(project, { kind: 'adoption' }, cluster)
   if (mayConvert && !standby.isWanted) return withPoolMove(project, { kind: 'release' }, cluster)
@@ -83,12 +83,18 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
   )
 }
 
-/** Tells whether the version that was to exclude an item has failed, so that a conversion would copy that item into the pool. */
-function hasFailedExclusion(project: Project): boolean {
-  const data = versionOf(project, project.current)?.shape.data ?? []
-  return data.some(
-    ({ key, scope }) => scope === 'local' && project.excluded?.some((each) => each.key === key),
-  )
+/**
+ * Forgets the exclusions that a project without a pool no longer has. If the version that was to exclude an item has failed, the
+ * standby goes too, because its conversion would copy that item into the pool.
+ */
+export function endExclusions(project: Project): Project {
+  const { excluded, rollout, move, current, versions } = project
+  if (excluded === undefined || isPooled(project) || rollout !== null || move !== null || current === null)
+    return project
+  const kept = excludedOf(project)
+  if (kept.length === excluded.length) return project
+  const next = kept.length === 0 ? without(project, 'excluded') : { ...project, excluded: kept }
+  return versions.at(-1)?.number === current ? next : withoutStandby(next)
 }
 
 /** Records that the holder has created the subvolume of the epoch, or that it has a later one than a record from a cluster snapshot knows. */

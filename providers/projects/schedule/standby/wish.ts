@@ -36,6 +36,8 @@ export interface StandbyOrder extends StandbyWish, ContentsFacts {
   readonly obstacles?: ReadonlyMap<string, string> | undefined
   /** The size of the present data, if this deploy needs a new pool for them. */
   readonly dataBytes?: number
+  /** The project has a backup policy. */
+  readonly hasBackups?: boolean
   /** The pool that a removed project of this name has left. The project continues with it. */
   readonly found?: FoundPool | null | undefined
 }
@@ -91,6 +93,7 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
     order.isComplete ? withStandby(next, { includes: selected }) : next,
     order.sightings,
     order.dataBytes,
+    order.hasBackups,
   )
   const checked = withEnteringItems(next, holder, order)
   const obstacle = old === undefined ? order.obstacles?.get(holder) : undefined

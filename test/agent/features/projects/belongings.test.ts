@@ -34,6 +34,15 @@ t.test('the data of a stopped project are listed until the printed move has ende
   t.match(await recorded('n1'), [{ state: 'needed', steps: [/wait until it has arrived on n2/] }])
 })
 
+t.test('a library is listed on its host after the project has left', async (t) => {
+  const { run, recorded } = await setUp(t)
+  const file = WITH_DB.replace('[db:/data]', '[db:/data, /srv/media:/media]')
+  await run(requestOf(file, { standby: { on: 'n3', excludes: ['/srv'] } }), {
+    homes: [{ node: 'n2', places: PLACES }],
+  })
+  t.match(await recorded('n1'), [{ state: 'needed', text: /"\/srv\/media" of "shop"/ }])
+})
+
 t.test('the data of a dead host come from the standby, and never begin empty', async (t) => {
   const { protect, recorded, follow, lose, record } = await setUp(t)
   await protect()

@@ -1,6 +1,7 @@
 /* The switch of an operation on a pool, and its abort before the switch. */
 
 import { operationOf, POOL_MOVES, type PoolMoveKind } from '../../../model/operation.ts'
+import { excludedOf, itemsText } from '../../../model/pool-contents.ts'
 import {
   epochOf,
   isPooled,
@@ -102,7 +103,15 @@ export function withPoolMoveAborted(
 ): Project {
   const { rollout } = project
   const text = `${POOL_MOVES[move.kind as PoolMoveKind].name} ${result === 'failed' ? 'failed' : 'was given up'}: ${reason}`
-  const next = endMove(project, move, result, `${text}; the data on ${move.from} are unchanged`, nowMs)
+  const excluded = isPooled(project) ? '' : itemsText(excludedOf(project))
+  const omitted = excluded && `, but moves and backups omit ${excluded} until the next deploy`
+  const next = endMove(
+    project,
+    move,
+    result,
+    `${text}; the data on ${move.from} are unchanged${omitted}`,
+    nowMs,
+  )
   if (!isPooled(next)) return withoutStandby(next)
   if (move.kind === 'release') return withStandby(without(next, 'release'), { isWanted: true })
   if (move.kind === 'takeover' && result === 'failed') return withStandby(next, { state: 'declined' })

@@ -90,7 +90,7 @@ t.test('nothing enters the pool empty while its files may be elsewhere', async (
 t.test('remove --volumes does not delete an external volume with the pool', async (t) => {
   const { run, cli, record } = await site(t)
   const homes = [{ node: 'n1', places: { ...PLACES, 'volume:ext': { volume: 'outer' } } }]
-  await run(requestOf(fileOf(['ext']), wanted({ includes: ['ext'] })), { homes })
+  await run(requestOf(fileOf(['ext']), wanted({ includes: ['ext'] })), { homes, current: null })
   t.match(await cli('projects remove shop --volumes --yes -d'), { code: 1, err: /external volume "ext"/ })
   t.equal(record().wanted, 'running')
 })
@@ -112,6 +112,18 @@ t.test('each kind of library stays out of the pool, also in later deploys', asyn
     .shape.data.filter(({ scope }) => scope !== 'excluded')
   t.match(local, [{ key: 'folder:more' }, { key: 'volume:db' }])
   t.match((await cli('projects shop')).out, /\/srv\/media on n1 only; the standby and backups omit it/)
+})
+
+t.test('a parent that the user names below /var/log selects its binds', async (t) => {
+  const { plan } = await site(t)
+  t.same((await plan(fileOf(['/var/log/app/a']), wanted({ includes: ['/var/log/app'] }))).refusals, [])
+})
+
+t.test('an excluded volume keeps its name', async (t) => {
+  const { run, plan } = await site(t)
+  await run(requestOf(fileOf(['films']), wanted({ excludes: ['films'] })), AT_N1)
+  const renamed = fileOf(['films'], { volumes: { db: {}, films: { name: 'big' } } })
+  t.match((await plan(renamed)).refusals, [{ message: /gets another name/ }])
 })
 
 t.test('a standby needs data that are not excluded', async (t) => {
@@ -145,7 +157,7 @@ t.test('the exclusion ends with the first deploy without a pool', async (t) => {
   const { run, change, record } = await withLibrary(t)
   await change({ standby: undefined })
   await run(requestOf(LIBRARY), AT_N1)
-  t.same([record().excluded, record().versions.at(-1).shape.data[0].scope], [undefined, 'local'])
+  t.equal(record().versions.at(-1).shape.data[0].scope, 'local')
 })
 
 t.test('a deploy after a removal tells the library from its stand-in', async (t) => {

@@ -31,7 +31,9 @@ t.test('a host reports the files that a project has left in a stand-in', async (
       marks: { read: async () => ({ used }) },
       storage: { look: async () => content },
     }
-    return standInFindings(host, [projectOn(holder)], new AbortController().signal)
+    return standInFindings(host, [projectOn(holder)], new AbortController().signal).then((found) => [
+      ...found.values(),
+    ])
   }
   t.match(await findings('n1', 'filled'), [{ code: 'project-excluded-writes', node: 'n2' }])
   t.same(await findings('n1', 'empty'), [])

@@ -40,5 +40,23 @@ t.test('no earlier version takes the library into the pool', async (t) => {
     .deploy('next', { isWanted: true }, EXCLUDING)
     .command((project, now) => rolledBack(project, { by: 'ann' }, now))
     .pass(60).record
-  t.same([failed.current, failed.standby], [1, undefined])
+  t.same([failed.current, failed.standby, failed.excluded], [1, undefined, undefined])
+})
+
+t.test('an exclusion ends only with a version that succeeds', async (t) => {
+  const model = unprotected().deploy('good', { isWanted: true }, EXCLUDING).pass(60)
+  model.deploy('good', { isWanted: false }, EXCLUDING).pass(60)
+  model.deploy('next', {}, [VOLUME, MEDIA]).command((project, now) => rolledBack(project, { by: 'ann' }, now))
+  t.match(model.pass(30).record.excluded, [{ node: 'n1' }])
+  model.deploy('next', { isWanted: true, includes: ['/srv'] }, [VOLUME, MEDIA]).pass(60)
+  t.same([model.record.excluded, model.status?.state], [undefined, 'armed'])
+})
+
+t.test('no proposed command takes written data out of existing backups', async (t) => {
+  const sightings = new Map([['n1', { freeBytes: 1e11, items: { [MEDIA.key]: { bytes: null } } }]])
+  const isProposed = (hasBackups: boolean) =>
+    Promise.try(() =>
+      unprotected().deploy('good', { isWanted: true, sightings, hasBackups }, [VOLUME, MEDIA]),
+    ).catch(({ causes }) => 'amendment' in causes[0])
+  t.same([await isProposed(false), await isProposed(true)], [true, false])
 })
