@@ -1,11 +1,11 @@
 /* The address of a project without data, in a cluster that has no `lb.address` and grows from one host to three. */
 import assert from 'node:assert/strict'
-import { asAdmin, VISITOR_ADDRESS } from '../lab.ts'
+import { VISITOR_ADDRESS } from '../lab.ts'
 import { AddressWatch } from '../machines/address-watch.ts'
 import { makeImages } from '../machines/images.ts'
 import { nowMs } from '../machines/visitor.ts'
 import type { ProjectSite } from '../projects/site.ts'
-import { JOIN, QUICK_START, stepsOf, typeSteps } from '../quick-start.ts'
+import { QUICK_START, stepsOf, typeSteps } from '../quick-start.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { seconds } from '../standby/application.ts'
 import { lagMs, longestGapMs, type PortProbe, PortProbes } from './probes.ts'
@@ -47,8 +47,8 @@ export const WITHOUT_BALANCER: Scene<ProjectSite> = {
     await play('a restart of the agent', () => n1.must('systemctl restart constellation'))
     await play('a power cut of the only host', () => n1.cutPower().then(() => n1.boot()))
     await play('two hosts join', async () => {
-      for (const host of [n2, n3])
-        await asAdmin(host, `${JOIN.exec(await site.command('invite'))?.[0]} --open-ports`)
+      const { token, flags } = JSON.parse(await site.command('invite --uses 2 --json'))
+      for (const host of [n2, n3]) await site.command(`join ${token} ${flags.join(' ')} --open-ports`, host)
       await site.voters()
     })
     await play('a move', () =>
