@@ -66,8 +66,11 @@ export function stateOf(base64: string | null | undefined): FileState {
   return base64 == null ? null : hash('sha256', Buffer.from(base64, 'base64'))
 }
 
-/** Returns a text that is the same for all paths, links and mounts that lead to one folder, and differs between machines. */
-export function identityOf(folder: string): string {
+/**
+ * Returns a text that is the same for all paths, links and mounts that lead to one folder, and differs between machines.
+ * @param hostRoot where this process sees the host's files. A host that is itself a container, as with LXC, has a boot id of its own
+ */
+export function identityOf(folder: string, hostRoot = ''): string {
   const { dev, ino } = statSync(folder, { bigint: true })
-  return `${readOrEmpty('/proc/sys/kernel/random/boot_id').trim()}:${dev}:${ino}`
+  return `${readOrEmpty(`${hostRoot}/proc/sys/kernel/random/boot_id`).trim()}:${dev}:${ino}`
 }

@@ -7,6 +7,7 @@ import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
 import { resolveOnHost } from '../../helpers/inside/host-paths.ts'
+import { HELPER_PATHS } from '../../helpers/mounts.ts'
 import { ResticError } from '../errors.ts'
 import {
   type EditOrder,
@@ -36,7 +37,7 @@ const JOURNAL_FILE = 'journal.json'
 export async function compareFiles(questionFile: string): Promise<(FolderState | null)[]> {
   const states: (FolderState | null)[] = []
   for (const { root, paths } of await readInput<FolderQuestion[]>(questionFile))
-    states.push(await folderState({ root: await resolveOnHost(root), paths }))
+    states.push(await folderState({ root: await resolveOnHost(root), paths }, HELPER_PATHS.host))
   return states
 }
 
@@ -52,11 +53,14 @@ export async function editFiles(orderFile: string): Promise<EditResult> {
 }
 
 /** As `compareFiles`, for one folder under the path that this process sees. */
-export async function folderState({ root, paths }: FolderQuestion): Promise<FolderState | null> {
+export async function folderState(
+  { root, paths }: FolderQuestion,
+  hostRoot = '',
+): Promise<FolderState | null> {
   if (!(await statIfThere(root))?.isDirectory()) return null
   const files: FileState[] = []
   for (const path of paths) files.push((await findFile(root, path)).state)
-  return { identity: identityOf(root), files }
+  return { identity: identityOf(root, hostRoot), files }
 }
 
 /** As `editFiles`, with the paths that this process sees. */

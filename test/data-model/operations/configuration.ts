@@ -13,8 +13,8 @@ const FILE = '/etc/app/app.ini'
 
 export const CONFIGURATION = {
   /**
-   * `configure a plain|broken|keep-live|overwrite|same`. `same` only checks that the service has the file of its version. It is never
-   * drawn, because the restore of a snapshot brings another file on purpose.
+   * `configure a plain|broken|keep-live|overwrite|same|live`. `same` checks that the service has the file of its version, and `live` edits
+   * the live folder beside the Compose file. These two hold only in some states, so they are never drawn.
    */
   configure: {
     weight: ({ isDeployed, isStopped }) => when(isDeployed && !isStopped, 2),
@@ -24,6 +24,7 @@ export const CONFIGURATION = {
     },
     async run(play, project, how) {
       if (how === 'same') return expectLive(play, project, project.deployed?.setting)
+      if (how === 'live') return editLive(play, project)
       const { cluster } = play
       const [desk, folder] = [cluster.host(project.desk), `${folderOf(project)}/conf`]
       // Releases before 0.8.0 have neither `--verbose` nor these edits.
@@ -58,6 +59,13 @@ async function edit(play: Play, project: Project, how: string): Promise<void> {
   await deployWith(mine, hasConflict ? `--${how} ./conf/app.ini` : '')
   await play.check([])
   await expectLive(play, project, { broken: base, 'keep-live': 'theirs' }[how] ?? mine)
+}
+
+async function editLive(play: Play, project: Project): Promise<void> {
+  await play.shell(play.cluster.host(project.desk), `printf live >${folderOf(project)}/conf/app.ini`)
+  if (!(await deploy(play, project, '')).text.includes('is the live folder'))
+    play.report(violation('edits', 'unrecognised', 'the live folder was taken for a checkout'))
+  await expectLive(play, project, 'live')
 }
 
 async function expectLive(play: Play, project: Project, wanted: string | undefined): Promise<void> {

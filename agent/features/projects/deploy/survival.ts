@@ -53,7 +53,7 @@ export function poolRisks({ standby: { dataBytes } }: DeployInquiry, change: Dep
   const { next, version } = change
   const direction = conversionOf(next)
   const subject = version.shape.split ? `the group ${addressOf(next)}` : 'the project'
-  const text = `${subject} stops while its data${dataBytes ? ` (${sizeText(dataBytes)})` : ''} are copied ${direction}${isPooled(next) ? '' : '; the old data are kept'}`
+  const text = `${subject} stops while its data${dataBytes ? ` (${sizeText(dataBytes)})` : ''} are copied ${direction}${isPooled(next) ? '' : '; the originals are kept'}`
   const lines =
     next.standby?.isWanted === false
       ? releaseLines(change)
@@ -166,7 +166,7 @@ function withStandby(
     'database commits are slower, and the containers pause briefly for each snapshot',
     isAuto ? quorum : `${subjectOf(version)} keeps running without a quorum`,
     !isPooled(next) &&
-      `${subjectOf(version)} stops briefly while its data are copied into a btrfs pool; the old data are kept, and \`constellation projects data\` lists them`,
+      `${subjectOf(version)} stops briefly while its data are copied into a btrfs pool; the originals are kept, and \`constellation projects data\` lists them`,
     ...includedLines(change),
     ...excludedLines(change),
   ]
