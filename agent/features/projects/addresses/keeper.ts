@@ -132,7 +132,7 @@ export class AddressKeeper {
       const locked = known ?? new LockedAddress({ address, hurriesElection: address === first }, this.#host)
       this.#locked.set(address, locked)
       locked.assign(this.#hostOf(record))
-      if (known === undefined) await locked.floating.start()
+      if (known === undefined) await locked.start()
     }
     return wanted.length > 0 ? RULES_MS : Number.POSITIVE_INFINITY
   }

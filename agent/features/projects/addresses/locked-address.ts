@@ -1,5 +1,4 @@
 import { AddressLock } from '../../../../consensus/leases/address-lock.ts'
-import { drawTicket } from '../../../../discovery/mesh/transport/ticket.ts'
 import { FloatingAddress, LOCK_TIMES } from '../../../../providers/floating-address/floating-address.ts'
 import { KernelAddress } from '../../../../providers/floating-address/host-address.ts'
 import { Watchdog } from '../../../../providers/floating-address/watchdog.ts'
@@ -20,6 +19,9 @@ class AssignedLock extends AddressLock {
 export class LockedAddress {
   readonly floating: FloatingAddress
   readonly #lock: AssignedLock
+  readonly #kernel: Pick<KernelAddress, 'remove'>
+  /** The same in each run of this agent. It needs no secrecy, because no text of this form can arrive as a ticket. */
+  readonly #ticket: string
   readonly #changes = new Listeners()
 
   constructor(
@@ -27,9 +29,11 @@ export class LockedAddress {
     { node, client, clock, log }: Pick<Host, 'node' | 'client' | 'clock' | 'log'>,
     kernel: Pick<KernelAddress, keyof KernelAddress> = new KernelAddress({ address, interface: null }, clock),
   ) {
+    this.#kernel = kernel
+    this.#ticket = `an earlier run of ${node}`
     const names = { node, address, lease: `address/${address}` }
     this.#lock = new AssignedLock(
-      { ...names, ...LOCK_TIMES, hurriesElection, releaseTicket: drawTicket() },
+      { ...names, ...LOCK_TIMES, hurriesElection, releaseTicket: this.#ticket },
       { client, clock, log },
     )
     this.floating = new FloatingAddress(names, {
@@ -43,6 +47,21 @@ export class LockedAddress {
       now: clock.now,
       log,
     })
+  }
+
+  /** Resolves when it is known whether this host can take the address. Never rejects. */
+  async start(): Promise<void> {
+    // If this fails, the old lock expires.
+    await this.#releaseEarlierRun().catch(() => {})
+    await this.floating.start()
+  }
+
+  /** A new leader gives each lock its whole time again, so a lone host would wait for itself after a crash or a power cut. */
+  async #releaseEarlierRun(): Promise<void> {
+    const { lock } = await this.#lock.look()
+    if (lock !== 'other' || !this.#lock.isReleasedBy(this.#ticket)) return
+    await this.#kernel.remove()
+    await this.#lock.releaseFor(this.#ticket)
   }
 
   /** Says which host should have the address; null for none. */

@@ -26,7 +26,7 @@ t.test('the address follows the record, and hosts that disagree never both have 
           machines[at],
         ),
     )
-    await Promise.all(hosts.map(({ floating }) => floating.start()))
+    await Promise.all(hosts.map((each) => each.start()))
     /** Tells each host who is assigned, and returns the hosts that have the address after `ms`. */
     const after = async (ms: number, ...assigned: number[]) => {
       for (const [at, each] of hosts.entries()) each.assign(ids[assigned[at]] ?? null)
@@ -49,6 +49,37 @@ t.test('the address follows the record, and hosts that disagree never both have 
     machines.some(({ wasSecond }) => wasSecond),
     safety('one host has the address'),
   )
+})
+
+t.test('a restarted agent frees its own old lock at once, and no other host does', async (t) => {
+  const seen = await inVirtualTime(async () => {
+    const cluster = new TestCluster()
+    const [id] = await cluster.found(1, { tickMs: 100, clock, random: seededRandom(1) })
+    const runs: LockedAddress[] = []
+    /** Starts an agent, and returns whether it has the address soon. */
+    const takes = async (node: string, machine = new Machine(node, [])): Promise<boolean> => {
+      const run = new LockedAddress(
+        { address, hurriesElection: true },
+        { node, client: cluster.member(id).node.client, clock, log: silent },
+        machine,
+      )
+      runs.push(run)
+      run.assign(node)
+      await run.start()
+      await sleep(800)
+      return run.isHere
+    }
+    const crashed = new Machine('n1', [])
+    const first = await takes('n1', crashed)
+    crashed.frozenUntil = clock.now() + 5000
+    const other = await takes('n2')
+    await runs[1].stop()
+    const again = await takes('n1')
+    await Promise.all(runs.map((each) => each.stop()))
+    await cluster.close()
+    return { first, other, again }
+  })
+  t.strictSame(seen, { first: true, other: false, again: true })
 })
 
 t.test('only a container that may bind the address waits for it', async (t) => {
