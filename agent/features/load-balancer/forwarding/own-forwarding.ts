@@ -22,6 +22,9 @@ export class OwnForwarding {
   #ports: readonly ForwardedPort[] = []
   /** Null while this host redirects nothing. */
   #problems: readonly PortProblem[] | null = null
+  /** When each port that is taken was first found so, and when the last look began. */
+  #takenSinceMs = new Map<string, number>()
+  #lookedAtMs = 0
 
   constructor(host: Host<LbConfig>, mark: string) {
     const { portForwarder, containers } = host.views
@@ -65,7 +68,7 @@ export class OwnForwarding {
     const why = `its firewall blocks port ${this.#host.options().forwardPort}`
     const closed = this.#working().filter(({ protocol }) => this.#firewall[protocol].closed !== null)
     return [
-      ...(this.#problems ?? []),
+      ...(this.#problems ?? []).filter((each) => !this.#isNewlyTaken(each)),
       ...closed.map(
         ({ project, protocol, port }): PortProblem => ({ project, protocol, port, cause: 'firewall', why }),
       ),
@@ -81,12 +84,22 @@ export class OwnForwarding {
     }
     // The rules stay on a host that loses its link, so that they are ready when the address returns.
     if (this.#problems === null && membership.local().meta.floats === undefined) return UNABLE_MS
+    const nowMs = this.#host.clock.now()
     const published = this.#publishedByProjects()
     this.#problems = await this.#redirect.keep(
       this.#ports.map((each) => ({ ...each, isHere: published.has(portName(each)) })),
       { innerPort: options().forwardPort, probeAddress: addressForVisitors(this.#host) },
     )
+    const taken = this.#problems.filter(({ cause }) => cause === 'taken').map(portName)
+    this.#takenSinceMs = new Map(taken.map((name) => [name, this.#takenSinceMs.get(name) ?? nowMs]))
+    this.#lookedAtMs = nowMs
     return LOOK_MS
+  }
+
+  /** Docker listens seconds before it reports that a project's container runs, so a later look has to confirm that a port is taken. */
+  #isNewlyTaken(port: Port): boolean {
+    const sinceMs = this.#takenSinceMs.get(portName(port))
+    return sinceMs !== undefined && this.#lookedAtMs - sinceMs < LOOK_MS
   }
 
   #publishedByProjects(): ReadonlySet<string> {
