@@ -52,6 +52,10 @@ function recordOutage(record: Project, evidence: ProjectEvidence): RecordOutage 
   const disruptions = own.map((copy) => copyDisruption(record, copy, evidence))
   if (disruptions.includes(null)) {
     const routes = observation?.ofRoutes(record.name) ?? null
+    // Without a health check, a container looks fine before its program listens.
+    const isUnproven = own.every((copy, index) => disruptions[index] !== null || copy.state === 'working')
+    if (routes === null && record.move?.step === 'starting' && isUnproven)
+      return { state: 'unknown', cause: `its containers have just started (${text})` }
     return routes && mayBeStale
       ? { ...routes, cause: `${routes.cause}, and this host has no quorum; its containers run` }
       : routes

@@ -127,6 +127,19 @@ t.test('a copy whose host still works on it counts as ready only if visitors are
     t.match(status, { ready: 0, text: /^n1: / })
 })
 
+t.test('the outage of a move lasts until the new host has reported a ready copy', async (t) => {
+  const { context, change } = await shop(t)
+  await change({ move: { id: 'm', from: 'n2', to: 'n1', step: 'starting', sinceMs: 0 } })
+  const outagesWith = (facts: object) =>
+    projectOutages({
+      cluster: { ...context.clusterOf(), ...facts },
+      mayBeStale: false,
+      observation: { ofCopy: () => null, ofRoutes: () => null },
+    })
+  t.match(outagesWith({ reportsOf: () => new Map() }), [{ state: 'unknown', cause: /have just started/ }])
+  t.same(outagesWith({}), [])
+})
+
 const container = (id: string, more = {}) => ({
   id,
   state: 'running',
@@ -154,7 +167,7 @@ async function answer(
   const others = [container('db'), container('job', { state: 'exited' })]
   const services = ['web', 'db', 'job'].map((name) => ({ name, isJob: name === 'job' }))
   const context = {
-    project: { current: 1, rollout: null, versions: [{ number: 1, shape: { services } }] },
+    project: { current: 1, rollout: null, placement: {}, versions: [{ number: 1, shape: { services } }] },
     assignment: { version: 1 },
     saved: { now: { running: 1, containers: { web: { isKept: true } } } },
     tracked: () => ({}),
