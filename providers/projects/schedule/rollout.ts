@@ -1,7 +1,7 @@
 import { isGivenUp, type RolloutAbort } from '../model/diagnosis.ts'
 import { modeOf } from '../model/mode.ts'
 import { isPooled } from '../model/pooled.ts'
-import type { Assignment, ChangeOutcome, Project, Rollout } from '../model/project.ts'
+import type { Assignment, ChangeOutcome, Placement, Project, Rollout } from '../model/project.ts'
 import { copiesOf, versionOf, withOutcome, without } from '../model/record.ts'
 import type { CopyReport } from '../model/report.ts'
 import { GIVEN_UP, NOTHING_CHANGED, rolloutText } from '../model/wording.ts'
@@ -110,7 +110,7 @@ export function endAbortedRollout(
 ): Project {
   const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
   const next = isFreeAgain && !isPooled(project) ? homedAt(project, []) : project
-  const placement = (!modeOf(next).hasLocalData && rollout.placementBefore) || next.placement
+  const placement = placementAfterAbort(next, rollout)
   const { abort = FAILURE } = rollout
   const parts = {
     result: isGivenUp(abort) ? 'given-up' : 'failed',
@@ -132,6 +132,17 @@ export function endAbortedRollout(
   )
   const ended = withOutcome({ ...next, wanted, placement, failed, rollout: null }, outcome)
   return withDataReturning(ended, rollout, nowMs)
+}
+
+/** Local data stay on the hosts that have them by now, so only the address goes back. Several copies cannot have one. */
+function placementAfterAbort(project: Project, { placementBefore }: Rollout): Placement {
+  const { placement } = project
+  if (placementBefore === undefined) return placement
+  if (!modeOf(project).hasLocalData) return placementBefore
+  const { address } = placementBefore
+  return address !== undefined && placement.copies.max === 1
+    ? { ...placement, address }
+    : without(placement, 'address')
 }
 
 /** Tells whether a host has exceeded the time limit for its assignment. Time counts only while the host is up. */

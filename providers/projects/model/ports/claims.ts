@@ -81,6 +81,6 @@ export function hasUnlistedClaims(record: Project): boolean {
   return claimsOf(record).some(({ order }) => order === UNLISTED)
 }
 
-function isClaimed({ cause }: PortWish): boolean {
-  return cause === null || cause === 'existing' || cause === 'unread'
+function isClaimed({ cause, causeBefore }: PortWish): boolean {
+  return [cause, causeBefore].some((each) => each === null || each === 'existing' || each === 'unread')
 }

@@ -1,5 +1,6 @@
 /* Which ports a record wants at the floating addresses, whatever other projects want. */
 
+import { addressInForce } from '../own-address.ts'
 import type { Project } from '../project.ts'
 import { isRemoved, liveVersions } from '../record.ts'
 import { divided, overlaps, type PortRange, type PublishedRange, parseRanges, sizeOf } from './ranges.ts'
@@ -42,6 +43,8 @@ export interface PortWish extends PublishedRange {
   readonly service: string
   /** Null if the record wants the ports forwarded. */
   readonly cause: OwnCause | null
+  /** The cause that returns if the deploy that has given the record its address is rolled back. */
+  readonly causeBefore?: OwnCause | null
   /** `--forward` names the ports, or is `all`. */
   readonly isRequested: boolean
   /** The kind of server that usually listens here, if such a server trusts clients with private addresses. */
@@ -119,11 +122,17 @@ function wishOf(record: Project, range: ServiceRange): PortWish {
       forward.includes('all') || forward.flatMap(parseRanges).some((each) => overlaps(each, range)),
     risk: has(MAIL_PORTS) ? 'mail' : has(DNS_PORTS) ? 'dns' : null,
   }
-  return { ...wish, cause: causeOf(record, wish) }
+  const cause = causeOf(record, wish, record.placement.address)
+  const before = (record.rollout ?? record.probation)?.placementBefore
+  if (cause !== 'own-address' || before === undefined || before.address !== undefined)
+    return { ...wish, cause }
+  const causeBefore = causeOf(record, wish, undefined)
+  return addressInForce(record) === undefined
+    ? { ...wish, cause: causeBefore }
+    : { ...wish, cause, causeBefore }
 }
 
-function causeOf(record: Project, wish: PortWish): OwnCause | null {
-  const { address } = record.placement
+function causeOf(record: Project, wish: PortWish, address: string | undefined): OwnCause | null {
   if (wish.boundTo !== undefined && wish.boundTo !== address) return 'bound'
   if (address !== undefined) return 'own-address'
   if (CLUSTER_PORTS.some((port) => overlaps(port, wish))) return 'cluster'

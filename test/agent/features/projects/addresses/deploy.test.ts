@@ -5,6 +5,7 @@ import type { DeployPlan } from '../../../../../agent/features/projects/api/depl
 import { withRoutesTried } from '../../../../../agent/features/projects/cli/watching/routes.ts'
 import { projectForecast } from '../../../../../agent/features/projects/forecast/forecast.ts'
 import { addressHostOf, addressInForce } from '../../../../../providers/projects/model/own-address.ts'
+import { forwardedPorts } from '../../../../../providers/projects/model/ports/fates.ts'
 import { whyUnfitStandby } from '../../../../../providers/projects/schedule/fitness.ts'
 import { host } from '../api/fixtures.ts'
 import { requestOf, WEB, WITH_DB, withKey } from '../api/server.ts'
@@ -43,6 +44,39 @@ t.test('an address stays in force until it is changed or given up', async (t) =>
   t.match(refused(await plan(withKey(WEB, `address: ${OTHER}`), at(''))), /delete `address:`/)
   await deploy(withKey(WEB, ''))
   t.notOk('address' in record().placement)
+})
+
+t.test('a project with local data has its former address after a failed deploy', async (t) => {
+  const { deploy, record } = await site(t)
+  const changed = WITH_DB.replace('postgres', 'mariadb')
+  await deploy(WITH_DB)
+  await deploy(changed, at(), / 2$/)
+  t.notOk('address' in record().placement)
+  await deploy(WITH_DB, at())
+  for (const address of [OTHER, '']) {
+    await deploy(changed, at(address), / [34]$/)
+    t.same([record().current, record().homes.length, record().placement.address], [1, 1, ADDRESS])
+  }
+})
+
+t.test('a forwarded port passes to a rival only when the new address is there to stay', async (t) => {
+  const { deploy, put, settle, record } = await site(t)
+  const ssh = `${WEB}    ports: ["2222:22"]\n`
+  const receivers = (fields = {}) =>
+    forwardedPorts([{ ...record(), ...fields }, record('blog')], ['10.0.0.50']).map(({ project }) => project)
+  await deploy(ssh, { placement: on('n1') })
+  await put(requestOf(ssh, { placement: on('n2') }), 'blog')
+  await put(requestOf(`${ssh}    command: two\n`, at()))
+  t.same(
+    ['preparing', 'updating', 'rolling-back'].map((step) =>
+      receivers({ rollout: { ...record().rollout, step } }),
+    ),
+    [['shop'], [], ['shop']],
+  )
+  await settle(/ 2$/)
+  t.same(receivers(), ['shop'])
+  await deploy(`${ssh}    command: three\n`, at())
+  t.same([receivers(), receivers({ probation: undefined })], [[], ['blog']])
 })
 
 t.test('an address that cannot work is refused', async (t) => {
