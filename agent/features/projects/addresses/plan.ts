@@ -18,9 +18,9 @@ import type { DeployChange } from '../deploy/effects.ts'
 import type { DeployInquiry } from '../deploy/inquiry.ts'
 import { notesOf } from '../deploy/notes.ts'
 
-/** Asks the hosts who uses the address that a deploy asks for, unless a project has it. */
+/** Asks the hosts who uses the address that a deploy or a restore asks for, unless a project has it. */
 export async function inquireAddress(
-  context: ProjectsContext,
+  context: Pick<ProjectsContext, 'store' | 'surveyAddress'>,
   address: string | undefined,
   signal: AbortSignal,
 ): Promise<string | null> {

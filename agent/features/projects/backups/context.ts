@@ -29,5 +29,5 @@ export type RepositoryAnswer =
 /** What the operations on backups work with. */
 export interface BackupsContext
   extends ProjectRecords,
-    Pick<ProjectsContext, 'clusterOf' | 'accounts' | 'survey' | 'pools' | 'levels'>,
+    Pick<ProjectsContext, 'clusterOf' | 'accounts' | 'survey' | 'surveyAddress' | 'pools' | 'levels'>,
     Pick<Host, 'node' | 'membership' | 'reports'> {}

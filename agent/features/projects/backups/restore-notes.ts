@@ -133,7 +133,7 @@ function notesOfRecord(
       'Its former --on does not fit, and is dropped.',
     old === null &&
       project.placement.address !== manifest.placement.address &&
-      `It does not get the address ${manifest.placement.address}; \`deploy --address\` gives it one.`,
+      `It does not get the address ${manifest.placement.address}; \`deploy --address\` gives it one.${shape.isolation ? '' : ' No port is forwarded until you deploy with --forward.'}`,
     policy !== null &&
       `The restore schedules no backups. A deploy of a file with "backup" does, and so does \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]

@@ -26,6 +26,7 @@ import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { formerDataOf, requireUnusedFor } from '../account/refusals.ts'
+import { inquireAddress } from '../addresses/plan.ts'
 import { refuseIf } from '../api/requests.ts'
 import { allowWayBack } from '../api/way-back.ts'
 import { PROJECTS_MAX } from '../deploy/plan.ts'
@@ -71,6 +72,13 @@ export async function restoreBackup(
   const poolHosts = await Promise.all(
     sources.map((each) => (order.as === undefined ? poolHostsFor(context, each, signal) : [])),
   )
+  const addressUses = await Promise.all(
+    sources.map(async (each) =>
+      order.as === undefined && !store.projects.values.has(each.name)
+        ? inquireAddress(context, each.manifest.placement.address, signal)
+        : null,
+    ),
+  )
   const [formerData, resticHosts] = await Promise.all([
     formerDataOf(context, newName, signal),
     resticHostsOf(context, signal),
@@ -101,7 +109,7 @@ export async function restoreBackup(
     await context.levels.require(LEVEL.schedules, call)
   if (services.some(({ jobRule }) => jobRule) && !order.dryRun)
     await context.levels.require(LEVEL.jobRules, call)
-  if (chosen.manifest.placement.address && !order.dryRun)
+  if (sources.some(({ manifest }) => manifest.placement.address) && !order.dryRun)
     await context.levels.require(LEVEL.projectAddresses, call)
   if (saved.names && !order.dryRun) await context.levels.require(LEVEL.distinctNames, call)
   const images = sources.flatMap(({ manifest }) => Object.values(withAllImages(manifest).images))
@@ -128,6 +136,7 @@ export async function restoreBackup(
         saved: source.manifest,
         on: source.isOfOtherGroup && !isolation ? undefined : order.on,
         poolHosts: poolHosts[at] ?? [],
+        isAddressInUse: addressUses[at] !== null,
         backup: {
           ...backupOf(source, name),
           ...(replaces && { replaces }),

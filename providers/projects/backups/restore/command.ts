@@ -42,6 +42,8 @@ export interface RestoreCommand {
   /** The number that a new version gets in all groups of a split project. */
   readonly number?: number
   readonly on?: string | undefined
+  /** A host, another device or `lb.address` has the saved address by now. */
+  readonly isAddressInUse?: boolean
   /** These hosts are chosen last, unless the project is there already. */
   readonly avoids: readonly string[]
   /** The hosts that could have a pool. A new project gets its standby back if two of them can. */
@@ -126,8 +128,13 @@ function requireNothingLeft(
     )
 }
 
-function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cluster): Project {
-  const placement = withUsableAddress(saved.placement, host, cluster)
+function created(
+  { name, saved, content, on: host, isAddressInUse }: RestoreCommand,
+  cluster: Cluster,
+): Project {
+  const placement = isAddressInUse
+    ? without(saved.placement, 'address')
+    : withUsableAddress(saved.placement, host, cluster)
   const { healthyWithinMs, items, folders, excluded } = saved
   const { on } = placement
   const allowed = cluster.nodes
@@ -147,6 +154,8 @@ function created({ name, saved, content, on: host }: RestoreCommand, cluster: Cl
   return {
     ...begun(name, null),
     ...forwardingOf(saved),
+    // The application has seen the addresses of its clients so far, and may trust the private one of a forwarded client.
+    ...(placement.address !== saved.placement.address && !content.shape.isolation && { forward: ['none'] }),
     ...(folders && !content.shape.isolation && { folders }),
     ...(excluded &&
       !content.shape.isolation && {

@@ -49,7 +49,7 @@ export function restoredTogether(restore: GroupsRestore, cluster: Cluster): read
     ...cluster,
     projects: cluster.projects.filter((each) => each.name === name || !all.includes(each)),
   })
-  const restored = commands
+  const begun = commands
     .filter(({ name }) => !spared.includes(name))
     .map(
       (command): Project => ({
@@ -62,6 +62,9 @@ export function restoredTogether(restore: GroupsRestore, cluster: Cluster): read
         wanted: living[0]?.wanted ?? 'running',
       }),
     )
+  // A group that has lost its address forwards nothing, and all groups of a project have the same `--forward`.
+  const forwardsNothing = living.length === 0 && begun.some(({ forward }) => forward?.includes('none'))
+  const restored = begun.map((each): Project => (forwardsNothing ? { ...each, forward: ['none'] } : each))
   const [first] = restored
   if (first === undefined)
     throw refused('that backup has none of the groups to restore; choose another with --backup')

@@ -153,3 +153,17 @@ t.test('the preview names a volume that the backup lacks, and no restore leaves 
   t.match((await preview()).notes.join(), 'The backup lacks the volume "up". It stays as it is on n1')
   await t.rejects(preview({ on: 'n2' }), /lacks the volume "up", which would stay behind on n1/)
 })
+
+t.test('a restore leaves an address that is in use, and forwards no port in its place', async (t) => {
+  const { restore, backUp, record, world, store } = await setUp(t)
+  const address = '192.0.2.53'
+  world.nodes = world.nodes.map((node) => ({ ...node, networks: ['192.0.2.1/24'] }))
+  await backUp({ ...record(), placement: { ...record().placement, address } })
+  await store.swap([{ old: record(), next: null }], [], {})
+  const plan = () => restore('shop', { by, dryRun: true }, {})
+  const fieldsOf = ({ project }) => [project.placement.address, project.forward]
+  t.strictSame(fieldsOf(await plan()), [address, undefined])
+  world.addressUses[address] = 'is in lb.address'
+  t.strictSame(fieldsOf(await plan()), [undefined, ['none']])
+  t.match((await plan()).notes.join(), /not get the address 192.0.2.53.*--forward/)
+})
