@@ -3,6 +3,7 @@
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { type PortCause, type PortFate, portFates } from '../../../../providers/projects/model/ports/fates.ts'
 import { indexed } from '../../../../providers/projects/model/ports/ranges.ts'
+import { forwardOf } from '../../../../providers/projects/model/ports/wishes.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -24,6 +25,7 @@ export interface PortStanding extends PortFate {
   readonly staysBehind: boolean
 }
 
+/** `unread` is left out, because such a port may be bound to loopback. */
 const UNCHOSEN: readonly (PortCause | null)[] = [
   'existing',
   'mail',
@@ -61,9 +63,15 @@ export function portStandings(
     return {
       ...fate,
       rivals: [...new Set(rivals.map(({ owner }) => owner))],
-      staysBehind: !fate.isRouted && !passesBetweenGroups && UNCHOSEN.includes(fate.cause),
+      staysBehind: !fate.isRouted && !passesBetweenGroups && isUnchosen(fate, fate.owner),
     }
   })
+}
+
+function isUnchosen({ cause, first, isRequested }: PortFate, owner: Project): boolean {
+  if (cause !== 'cluster') return UNCHOSEN.includes(cause)
+  // The plan has its own remarks about the ports of Traefik.
+  return first !== 80 && first !== 443 && (isRequested || forwardOf(owner)?.includes('auto') !== false)
 }
 
 /** Returns the hosts that are told to run a record. */

@@ -2,7 +2,7 @@
 
 import { isSplit, labelOf, projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { PortCause } from '../../../../providers/projects/model/ports/fates.ts'
-import { rangeText } from '../../../../providers/projects/model/ports/ranges.ts'
+import { overlaps, rangeText } from '../../../../providers/projects/model/ports/ranges.ts'
 import { FORWARDED_PORTS_MAX, forwardOf } from '../../../../providers/projects/model/ports/wishes.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { adviceForFile } from '../../../../providers/projects/spec/settings/advice.ts'
@@ -46,6 +46,10 @@ export function adviceOf(
       first === undefined &&
       mayHaveAddress(owner) &&
       ownAddressAdvice(owner),
+    staysBehind && cause === 'cluster' && 'to have it forwarded, publish another port',
+    addresses.length > 0 &&
+      overlaps(port, { protocol: 'tcp', first: 22, last: 22 }) &&
+      'a host whose sshd listens on port 22 keeps that port; publish another one, such as 2222',
     mayRequest && `--forward ${requestFor(port, all)} forwards it from ${source}`,
     (mayRequest || addresses.length > 0) && risk !== null && RISKS[risk],
     first !== undefined &&

@@ -120,3 +120,14 @@ t.test('what-if judges each port by where the project and the address go', async
   t.same(outcomes('n3'), ['10.0.0.60:25/tcp moves', '10.0.0.60:2222/tcp moves'])
   t.hasStrict(portsOfProjects(records(), [])[0], { host: '10.0.0.60', port: 25, whyUnreachable: null })
 })
+
+t.test('a port that the agent or sshd uses is named', async (t) => {
+  const { start, shown, findings } = await portSite(t)
+  t.match(await shown(publishing('22:22')), /^22\/tcp: forwarded.*\n.*sshd/)
+  const compose = publishing('8600:22', '80:80', '443:443')
+  t.match(await shown(compose), /^8600\/tcp: stays behind.*\n--address IP.*\n.*another port/)
+  await start('shop', 'n1', compose)
+  t.match(findings(), [{ detail: /^clients reach 8600\/tcp on n1/, remedy: /--forward none only ends/ }])
+  await start('shop', 'n1', compose, { forward: ['none'] })
+  t.same(findings(), [])
+})
