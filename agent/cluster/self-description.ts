@@ -35,6 +35,7 @@ export class SelfDescription {
   #status: Status = { clusterId: null }
 
   readonly #optional = new Set<string>()
+  readonly #lists = new Set<string>()
 
   constructor(config: Config, { ring }: { readonly ring: RingStore }) {
     this.http = formatHostPort(config.http.listen)
@@ -56,7 +57,7 @@ export class SelfDescription {
   /** Everything that the agent tells, in the few bytes that gossip carries. */
   meta({ clusterId, feed }: Status): MemberMeta {
     const keys = announcement(this.#ring.ring)
-    const all = {
+    const all: Record<string, string> = {
       version: VERSION,
       ...levelMeta(this.clusterLevel),
       http: this.http,
@@ -73,17 +74,28 @@ export class SelfDescription {
       ...Object.fromEntries(this.#added),
       ...(keys === null ? {} : { [KEYS_META]: keys }),
     }
-    if (Buffer.byteLength(JSON.stringify(all)) <= META_BYTES_MAX) return all
+    const fits = (): boolean => Buffer.byteLength(JSON.stringify(all)) <= META_BYTES_MAX
+    for (const name of this.#lists) {
+      const entries = all[name]?.split(',') ?? []
+      while (!fits() && entries.pop() !== undefined) all[name] = entries.join()
+      if (entries.length === 0) delete all[name]
+    }
+    if (fits()) return all
     return Object.fromEntries(Object.entries(all).filter(([name]) => !this.#optional.has(name)))
   }
 
   /** Sets fields of a feature, or removes them with null, and tells the others. */
-  set(membership: Membership, fields: Readonly<Record<string, string | null>>, isOptional = false): void {
+  set(
+    membership: Membership,
+    fields: Readonly<Record<string, string | null>>,
+    optional: boolean | 'list' = false,
+  ): void {
     const changed = Object.entries(fields).filter(
       ([name, value]) => value !== (this.#added.get(name) ?? null),
     )
     for (const [name, value] of changed) {
-      if (isOptional) this.#optional.add(name)
+      if (optional === 'list') this.#lists.add(name)
+      else if (optional) this.#optional.add(name)
       if (value === null) this.#added.delete(name)
       else this.#added.set(name, value)
     }

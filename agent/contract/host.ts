@@ -103,8 +103,11 @@ export interface Host<Options = unknown> {
   readonly status: { add(field: StatusField): void }
   /** Sets fields that gossip carries about this node, at any time; null removes one. There is room for few bytes. */
   readonly meta: {
-    /** @param isOptional the fields are left out while the meta would be too large with them */
-    set(fields: Readonly<Record<string, string | null>>, isOptional?: boolean): void
+    /**
+     * @param optional the fields are left out while the meta would be too large with them. A `list` has commas between its entries,
+     * and loses them from the end before any other field is left out.
+     */
+    set(fields: Readonly<Record<string, string | null>>, optional?: boolean | 'list'): void
   }
   /** What features show to the core and to each other. Set it in `setUp`, and read it only afterwards. */
   readonly views: FeatureViews

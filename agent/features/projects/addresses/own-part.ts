@@ -45,7 +45,7 @@ function announceNetworks(host: Host): void {
       const networks = hostAddresses()
         .filter(({ ip, prefix, mac }) => isIPv4(ip) && prefix < 31 && mac !== null)
         .map(({ ip, prefix }) => `${ip}/${prefix}`)
-      host.meta.set({ [ADDRESS_NETWORKS]: networks.slice(0, NETWORKS_MAX).join() }, true)
+      host.meta.set({ [ADDRESS_NETWORKS]: networks.slice(0, NETWORKS_MAX).join() }, 'list')
     },
     failed: (err) => host.log.debug({ err }, 'cannot announce the networks of this host'),
   })
