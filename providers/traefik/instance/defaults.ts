@@ -198,6 +198,14 @@ function completeRouters(protocol: Protocol, section: JsonObject, name: string, 
       drop('needs a rule, such as HostSNI(`*`)')
       continue
     }
+    // A domain whose TLS is passed through is served on the same entry points as the other domains.
+    const { entryPoints } = work.options
+    if (
+      protocol === 'tcp' &&
+      entryPoints.length > 0 &&
+      work.labels.get(DOMAIN_ROUTERS)?.split(',').includes(key)
+    )
+      router.entryPoints ??= [...entryPoints]
     if ((router.service ?? '') !== '' || parents.has(key)) continue
     work.implied.add(`${protocol}.routers.${key}`)
     const [only, ...others] = services

@@ -1,4 +1,7 @@
+import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:https'
 import { join } from 'node:path'
 import type { ContainerInfo } from 'dockerode'
 import t from 'tap'
@@ -129,4 +132,32 @@ await t.test('an agent with Docker, Traefik and a CA', { timeout: 270_000 }, asy
   await deploy('blog', blog('three'), '--domain app.example.test')
   t.equal(await trusting('https://app.example.test/'), '200 three', 'a domain moves to another project')
   t.notMatch(traefik.log(), /ERR/)
+
+  // The image has no TLS server, so the container relays to one at its gateway, in the namespace of this test.
+  const request = 'req -x509 -newkey ed25519 -nodes -days 2 -subj /CN=vault.example.test -keyout -'
+  const pem = execFileSync('openssl', request.split(' '), { stdio: 'pipe' })
+  const server = createServer({ key: pem, cert: pem }, (_, response) => response.end('vault'))
+  t.teardown(() => void server.close())
+  await once(server.listen(9443), 'listening')
+  const vault = `services:
+  web:
+    image: localhost/bb:1
+    command: sh -c 'set -- $$(busybox ip route); exec busybox nc -ll -p 443 -e /bin/busybox nc $$3 9443'
+    stop_signal: SIGKILL
+    ports: ["443:443"]
+`
+  t.match(await deploy('vault', vault, '--domain vault.example.test'), /^Done/m)
+  const passed = () => visit('https://vault.example.test/', { ca: pem })
+  await until(async () => (await passed()) === '200 vault', {
+    ...PATIENT,
+    why: () => [passed(), traefik.log()],
+  })
+  t.match(await visit('http://vault.example.test/'), /^404/)
+  t.equal(
+    await trusting('https://app.example.test/'),
+    '200 three',
+    'passed TLS leaves port 443 to the other sites',
+  )
+  t.match(await visit('http://app.example.test/'), /^301/, 'and port 80 too')
+  t.same((await n1.json<{ problems: [] }>('/api/v1/traefik/explain')).problems, [])
 })

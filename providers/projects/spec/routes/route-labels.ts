@@ -16,6 +16,7 @@ export function routeLabels(
   for (const { name, port, balancer, passesTls } of domains.filter((each) => each.service === service)) {
     // One rule with all names would be long, and Traefik would prefer it to the rule of another service for one path.
     const router = `${prefix}-${hash('sha256', name).slice(0, 8)}`
+    routers.push(router)
     if (passesTls) {
       labels[`traefik.tcp.routers.${router}.rule`] = `HostSNI(\`${name}\`)`
       labels[`traefik.tcp.routers.${router}.tls.passthrough`] = 'true'
@@ -23,7 +24,6 @@ export function routeLabels(
       labels[`traefik.tcp.services.${prefix}-${port}.loadbalancer.server.port`] = String(port)
       continue
     }
-    routers.push(router)
     labels[`traefik.http.routers.${router}.rule`] = `Host(\`${name}\`)`
     if (balancer !== '') labels[`traefik.http.routers.${router}.service`] = balancer ?? `${prefix}-${port}`
     if (balancer === undefined)
@@ -33,7 +33,7 @@ export function routeLabels(
   return {
     ...labels,
     'traefik.enable': 'true',
-    ...(routers.length > 0 && { [DOMAIN_ROUTERS]: routers.join() }),
+    [DOMAIN_ROUTERS]: routers.join(),
   }
 }
 

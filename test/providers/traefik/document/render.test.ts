@@ -409,3 +409,15 @@ t.test('bytes a YAML reader would refuse are escaped', (t) => {
   )
   t.end()
 })
+
+t.test('only the TCP router of a domain gets the entry points of the setting', async (t) => {
+  const labels = {
+    'constellation.domain-routers': 'site',
+    'traefik.tcp.routers.site.rule': 'HostSNI(`site.example`)',
+    'traefik.tcp.routers.site.tls.passthrough': 'true',
+    'traefik.tcp.routers.db.rule': 'HostSNI(`*`)',
+  }
+  const { tcp, http } = render([{ labels }], { entryPoints: ['websecure'] }).document
+  t.strictSame([tcp.routers.site.entryPoints, tcp.routers.db.entryPoints], [['websecure'], undefined])
+  t.notOk(http?.routers?.site)
+})

@@ -274,6 +274,7 @@ t.test('a service that has only port 443 gets its TLS passed through', async (t)
       'traefik.tcp.routers.web-shop.service=web-shop-443',
       'traefik.tcp.services.web-shop-443.loadbalancer.server.port=443',
       'traefik.enable=true',
+      'constellation.domain-routers=web-shop',
     ],
   )
 })
