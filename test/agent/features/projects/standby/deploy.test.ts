@@ -53,7 +53,7 @@ t.test('a confirmation outlasts a change of size, but not of the host', async (t
   await run(requestOf(WITH_DB), AT_N1)
   const { confirmation, changesNothing, survival } = await plan(WITH_DB, WANTED)
   t.equal(changesNothing, false)
-  t.match(survival?.lines.at(-1), /stops briefly.*the old data are kept/)
+  t.match(survival?.lines.at(-1), /stops briefly.*the originals are kept/)
   const confirmed = requestOf(WITH_DB, { ...WANTED, confirmation })
   world.obstacles = { n2: 'n2 is full' }
   t.equal((await put(confirmed)).statusCode, 409)
