@@ -26,14 +26,22 @@ interface FileMount {
 
 /**
  * Gives `path` the content and mode of `source`, and removes `source`. That is an atomic rename, unless a container has bound the single
- * file. Such a file is overwritten, so a crash can leave it partly written. @throws what the file system throws
+ * file or the path is a mount point. Such a file is overwritten, so a crash can leave it partly written. @throws what the file system throws
  */
 export async function moveIntoPlace(source: string, path: string): Promise<void> {
   const isBound = (await mountsOf(path)).some(({ isStale }) => !isStale)
   // A file that this user may replace but not write is renamed, and `staleMountWarning` then tells of it.
-  const file = isBound ? await open(path, constants.O_RDWR | constants.O_NOFOLLOW).catch(() => null) : null
-  if (file === null) return rename(source, path)
-  await overwrite(file, source).finally(() => file.close())
+  let file = isBound ? await openForWriting(path) : null
+  if (file === null) {
+    try {
+      return await rename(source, path)
+    } catch (error) {
+      // The holder of a pool mounts an included file at its former path.
+      if ((error as NodeJS.ErrnoException).code === 'EBUSY') file = await openForWriting(path)
+      if (file === null) throw error
+    }
+  }
+  await overwrite(file, source).finally(() => file?.close())
   await rm(source)
 }
 
@@ -42,6 +50,10 @@ export async function staleMountWarning(path: string): Promise<string | null> {
   const stale = (await mountsOf(path)).find(({ isStale }) => isStale)
   if (stale === undefined) return null
   return `a container has mounted the single file at ${JSON.stringify(stale.target)}, and still sees an old version; restart it, or mount the folder of ${JSON.stringify(path)} instead`
+}
+
+function openForWriting(path: string): Promise<FileHandle | null> {
+  return open(path, constants.O_RDWR | constants.O_NOFOLLOW).catch(() => null)
 }
 
 async function overwrite(file: FileHandle, source: string): Promise<void> {

@@ -1,4 +1,5 @@
-import { readdirSync, realpathSync, statSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { replaceFile } from '../../runtime/atomic-file.ts'
@@ -29,3 +30,12 @@ t.test(
     t.equal(await staleMountWarning(other), null)
   },
 )
+
+t.test('a file that is itself a mount point, as one of a pool is, gets the content', { skip }, async (t) => {
+  const cwd = t.testdir({ pooled: 'old', shown: '', next: 'renewed' })
+  const code = `import { moveIntoPlace } from '${import.meta.resolve('../../runtime/bound-file.ts')}'; await moveIntoPlace('next', 'shown')`
+  const script = 'mount --bind pooled shown && exec "$0" --input-type=module -e "$1"'
+  execFileSync('unshare', ['-rm', 'sh', '-c', script, process.execPath, code], { cwd })
+  t.equal(readFileSync(join(cwd, 'pooled'), 'utf8'), 'renewed')
+  t.same(readdirSync(cwd), ['pooled', 'shown'])
+})
