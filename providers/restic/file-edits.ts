@@ -39,6 +39,10 @@ export interface FileEdit extends FileName {
   readonly expected: readonly FileState[]
   /** What happens if the file has another state. `refuse` stops all edits of the order. */
   readonly otherwise: 'refuse' | 'keep' | 'overwrite'
+  /** A journal. If it still has the file that it has replaced, that content is written instead of `base64`. */
+  readonly restoredFrom?: string
+  /** A journal whose replaced file is expected too, since a rollback may have brought that back. */
+  readonly expectedFrom?: string
 }
 
 /** Takes back the edits of failed versions, and then makes those of one version. */

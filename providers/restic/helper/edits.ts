@@ -83,7 +83,8 @@ async function edit(order: EditOrder): Promise<EditResult> {
   if (journal?.state === 'written') return { folders: [], conflicts: [] }
   const due: (FileEdit & { readonly root: string; readonly found: FoundFile })[] = []
   const conflicts: FileName[] = []
-  for (const each of order.edits) {
+  for (const ordered of order.edits) {
+    const each = await withReplacedFiles(ordered, order.journals)
     const { folder, path, base64, expected, otherwise } = each
     const root = order.roots[folder]
     if (root === undefined)
@@ -110,6 +111,20 @@ async function edit(order: EditOrder): Promise<EditResult> {
   await writeJournal(home, { state: 'written', files })
   await prune(home)
   return { folders, conflicts }
+}
+
+/** Fills in what an edit takes from earlier journals. They are missing after a move, or once they are pruned. */
+async function withReplacedFiles(edit: FileEdit, journals: string): Promise<FileEdit> {
+  const replacedIn = async (journal: string | undefined): Promise<string | undefined> => {
+    if (journal === undefined || (await readJournal(join(journals, journal))) === null) return undefined
+    return (await findFile(join(journals, journal), `replaced/${edit.folder}/${edit.path}`)).content?.base64
+  }
+  const known = await replacedIn(edit.expectedFrom)
+  return {
+    ...edit,
+    base64: (await replacedIn(edit.restoredFrom)) ?? edit.base64,
+    expected: known === undefined ? edit.expected : [...edit.expected, stateOf(known)],
+  }
 }
 
 /** Returns the folders that the journal in `home` names, unless it is undone already. */

@@ -13,8 +13,9 @@ const FILE = '/etc/app/app.ini'
 
 export const CONFIGURATION = {
   /**
-   * `configure a plain|broken|keep-live|overwrite|same|live`. `same` checks that the service has the file of its version, and `live` edits
-   * the live folder beside the Compose file. These two hold only in some states, so they are never drawn.
+   * `configure a plain|broken|keep-live|overwrite|same|theirs|live`. `same` checks that the service has the file of its version, and `theirs`
+   * that it has the application's. `live` edits the live folder beside the Compose file. These three hold only in some states,
+   * so they are never drawn.
    */
   configure: {
     weight: ({ isDeployed, isStopped }) => when(isDeployed && !isStopped, 2),
@@ -24,6 +25,7 @@ export const CONFIGURATION = {
     },
     async run(play, project, how) {
       if (how === 'same') return expectLive(play, project, project.deployed?.setting)
+      if (how === 'theirs') return expectLive(play, project, how)
       if (how === 'live') return editLive(play, project)
       const { cluster } = play
       const [desk, folder] = [cluster.host(project.desk), `${folderOf(project)}/conf`]

@@ -63,10 +63,8 @@ function versionOfData({ project, version, running }: VersionStart): Version | u
 }
 
 /** The data may also have the files of any version after `from`, since the age of a standby's copy is known only roughly. */
-function editsSince(
-  { project, node, version, foldersOf }: VersionStart,
-  from: Version | undefined,
-): FileEdit[] {
+function editsSince(start: VersionStart, from: Version | undefined): FileEdit[] {
+  const { project, node, version, foldersOf } = start
   const { rollout, versions, homes } = project
   const { places = {} } = homes.find((home) => home.node === node) ?? {}
   const between = versions.filter(
@@ -79,6 +77,7 @@ function editsSince(
     rollout?.isRollback ??
     versions.some(({ number, bundle }) => bundle === version.bundle && number < (from?.number ?? 0))
   const folders = foldersOf(version)
+  const overwritten = isRollback ? overwritesAround(start) : undefined
   return version.shape.data.flatMap(({ key, scope }) => {
     if (scope !== 'local') return []
     const { files, edit: last } = folderIn(folders, key)
@@ -100,6 +99,7 @@ function editsSince(
     return [...written, ...added.map((file) => ({ ...file, base64: null }))].map(
       ({ path, base64, mode, edit, overwrites }): FileEdit => ({
         ...{ folder: splitKey(key).rest, path, base64, mode },
+        ...overwritten?.(key, path),
         expected: isNewHere ? [null] : pastOf(path).map((old) => stateOf(old?.base64)),
         // Unless the plan of this rollout has listed the file, a change by the application wins.
         otherwise:
@@ -111,6 +111,27 @@ function editsSince(
       }),
     )
   })
+}
+
+/** For a rollback, finds the journals in which `--overwrite` has kept a file: that of the wanted version, and that of its successor. */
+function overwritesAround(
+  start: VersionStart,
+): (key: string, path: string) => Pick<FileEdit, 'restoredFrom' | 'expectedFrom'> {
+  const { project, version, foldersOf } = start
+  const past = project.versions
+    .filter(({ number }) => number < version.number && !hasFailed(project, number))
+    .map((each) => ({ bundle: each.bundle, journal: journalOf(start, each), folders: foldersOf(each) }))
+  const at = past.findLastIndex(({ bundle }) => bundle === version.bundle)
+  return (key, path) => {
+    const files = past.map(({ folders }) => folderIn(folders, key).files.find((each) => each.path === path))
+    const [wanted, next] = [files[at], files[at + 1]]
+    const restored = wanted && next?.overwrites && next.edit !== wanted.edit ? past[at + 1] : undefined
+    const expected = wanted?.overwrites && past[files.findIndex((each) => each?.edit === wanted.edit)]
+    return {
+      ...(restored && { restoredFrom: restored.journal }),
+      ...(expected && { expectedFrom: expected.journal }),
+    }
+  }
 }
 
 function hasFailed({ failed = [], rollout }: Project, number: number): boolean {

@@ -67,7 +67,7 @@ export async function inquireEdits(
   const groups = whole.groups.map((group, at) => ({
     ...group,
     request: { ...group.request, bundle },
-    edits: { baseBundle, findings: findings[at] ?? [] },
+    edits: { baseBundle, findings: findings[at] ?? [], ...(at === 0 && { ofProject: findings.flat() }) },
   }))
   return { ...whole, request: { ...whole.request, bundle }, groups }
 }

@@ -40,6 +40,8 @@ export type FolderFinding = { readonly key: string; readonly hosts: readonly str
 export interface EditsInquiry {
   readonly baseBundle: string
   readonly findings: readonly FolderFinding[]
+  /** The findings of all groups. Only the first group has them, so that an option is refused once. */
+  readonly ofProject?: readonly FolderFinding[]
 }
 
 /** The folders in earlier deploys. */

@@ -8,6 +8,7 @@ import { splitKey } from '../../../../../providers/projects/model/data-keys.ts'
 import { projectOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { excessOf, SHIP_LESS } from '../../../../../providers/projects/spec/bounds.ts'
+import { pathBelow, tidy } from '../../../../../providers/projects/spec/mounts.ts'
 import { printable } from '../../../../../providers/projects/spec/remark.ts'
 import { shellQuote } from '../../../../../runtime/shell-quote.ts'
 import { abridged } from '../../../../../runtime/text.ts'
@@ -55,6 +56,7 @@ export function editRefusals(
   return [
     ...unshipped(inquiry, project),
     ...findings.flatMap(conflictsIn),
+    ...idleChoices(inquiry),
     ...(excess === null ? [] : [{ where: null, message: excess, remedy: SHIP_LESS }]),
     ...(isOutdated
       ? [{ where: null, message: 'another deploy has come between', remedy: 'deploy again' }]
@@ -134,6 +136,38 @@ function conflictsIn(finding: FolderFinding): Refusal[] {
     remedy: `remove that with \`constellation projects exec\`, or add ${blocked.map((path) => `--keep-live ${shellQuote(path)}`).join(' ')}`,
   }
   return [...(conflicts.length > 0 ? [conflict] : []), ...(blocked.length > 0 ? [obstacle] : [])]
+}
+
+/** Refuses each `--overwrite` and `--keep-live` that decides nothing, since the user would rely on it. */
+function idleChoices({ request, analysis, edits }: DeployInquiry): Refusal[] {
+  const findings = edits?.ofProject
+  if (findings === undefined || analysis.shape.services.length === 0) return []
+  const judge = (option: '--overwrite' | '--keep-live', given: string): Refusal | [] => {
+    const covers = (key: string, path = ''): boolean =>
+      pathBelow(tidy(given), tidy(shown(key, path))) !== null
+    const isKept = option === '--keep-live'
+    const named = findings.filter(
+      ({ key }) => covers(key) || pathBelow(splitKey(key).rest, tidy(given)) !== null,
+    )
+    const isMet = named.some((each) =>
+      each.kind === 'compared'
+        ? each.folder.files.some(({ path }) => covers(each.key, path))
+        : isKept || each.kind === 'live' || each.kind === 'unanswered',
+    )
+    if (isMet || (isKept && request.filledFolders?.some(({ key }) => covers(key)))) return []
+    const [why = 'it names no file that a deploy compares'] = named.flatMap((each) =>
+      each.kind === 'uncompared' ? `${shown(each.key)} is not compared since ${each.reason}` : [],
+    )
+    return {
+      where: null,
+      message: `${option} ${printable(given)} has no effect: ${why}`,
+      remedy: `leave it out, or name a compared file relative to the Compose file${isKept ? '' : '; `constellation projects cp` writes other files'}`,
+    }
+  }
+  return [
+    ...(request.overwrite ?? []).flatMap((path) => judge('--overwrite', path)),
+    ...(request.keepLive ?? []).flatMap((path) => judge('--keep-live', path)),
+  ]
 }
 
 /** The files of a folder that is not compared stay with the caller, so the project would begin without them unless its hosts have it. */

@@ -195,7 +195,10 @@ t.test('what a failed version has left is no conflict, and a change after the pl
 t.test('in a split project the group with the folder gets the edit', async (t) => {
   const { deploy, record, context, start, settle, homesOn, live } = await editsSite(t)
   for (const a of ['1', '2']) {
-    t.match(await deploy({ a }, '--on web=n2'), { code: 0, out: /(added|changed): .\/conf\/a/ })
+    t.match(await deploy({ a }, '--on web=n2 --overwrite conf'), {
+      code: 0,
+      out: /(added|changed): .\/conf\/a/,
+    })
     t.equal(context.store.projects.values.size, 2)
     await start('n2')
     t.equal(await start('n1', null, record('shop--other')), null)
@@ -298,3 +301,34 @@ t.test(
     t.same([record().rollout.to, live('b')], [4, '2'])
   },
 )
+
+t.test('a rollback brings back what --overwrite has replaced, and can be taken back', async (t) => {
+  const { rollOut, live, rootOn, root, start, settle } = await editsSite(t)
+  const rollBack = async (to: number): Promise<string[]> => {
+    await root('POST /api/v1/projects/shop/rollback', { to })
+    await start()
+    await settle()
+    return [live('a'), live('b'), live('c')]
+  }
+  await rollOut({ a: '1', b: '1', c: '1' })
+  write(rootOn('n1'), { a: 'theirs', b: 'theirs', c: 'theirs' })
+  await rollOut({ a: '1', b: '2', c: '2' }, '--overwrite conf')
+  write(rootOn('n1'), { c: 'later' })
+  t.same(await rollBack(1), ['theirs', 'theirs', 'later'])
+  t.same(await rollBack(2), ['1', '2', 'later'])
+  rmSync(join(dirname(rootOn('n1')), 'edits'), { recursive: true })
+  t.same(await rollBack(1), ['1', '1', 'later'], 'a host without the replaced files writes the deployed ones')
+})
+
+t.test('an option that names nothing which is compared is refused', async (t) => {
+  for (const [mount, flags, err] of [
+    ['./data:/data', '--overwrite ./data', /--overwrite .\/data has no effect.*like a folder of data/],
+    ['./conf:/conf', '--overwrite ./cnof', /--overwrite .\/cnof has no effect/],
+    ['./conf:/conf', '--overwrite . --keep-live conf/typo', /--keep-live conf\/typo has no effect/],
+  ] as const)
+    await t.test(flags, async (t) => {
+      const { rollOut, deploy } = await editsSite(t, mount)
+      await rollOut({})
+      t.match(await deploy({ a: '1' }, flags), { code: 1, err })
+    })
+})
