@@ -1,6 +1,7 @@
 /* The backups that lie on a host of the cluster, for everybody who is about to do without that host. */
 
 import { type BackupRecords, standingOf } from '../../../../providers/projects/backups/standing.ts'
+import { savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { type BackupPolicy, CLUSTER_POLICY } from '../../../../providers/projects/model/backups/policy.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
@@ -66,6 +67,11 @@ export function heldOf(
   return addresses.length === 0
     ? null
     : { name: policy.name, addresses, others, text: textOf(policy, addresses, others) + doubt }
+}
+
+/** Tells whether a policy still has something to back up, which that of a removed project has not. */
+export function isPolicyInUse(name: string, { projects }: Cluster): boolean {
+  return name === CLUSTER_POLICY || savedGroupsOf(name, projects).length > 0
 }
 
 function textOf({ name }: BackupPolicy, addresses: readonly string[], others: readonly string[]): string {

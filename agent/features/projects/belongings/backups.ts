@@ -3,21 +3,19 @@ import {
   backupCommandOf,
   type TargetChange,
 } from '../../../../providers/projects/backups/advice.ts'
-import { savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { CLUSTER_POLICY } from '../../../../providers/projects/model/backups/policy.ts'
 import { isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import type { Belonging } from '../../../contract/belongings.ts'
-import { backupsHeldBy, type HeldBackups } from '../backups/held.ts'
+import { backupsHeldBy, type HeldBackups, isPolicyInUse } from '../backups/held.ts'
 import { deployStep, type Replacement } from './steps.ts'
 
 /** Lists the backup targets on the host. A target is given up only after another one has a backup. */
 export function backupBelongings(replacement: Replacement): readonly Belonging[] {
   const { store, cluster, leaving } = replacement
   return backupsHeldBy(store, cluster, new Set([leaving.name])).map((held) => {
-    const isInUse = held.name === CLUSTER_POLICY || savedGroupsOf(held.name, cluster.projects).length > 0
-    const steps = isInUse ? stepsFor(held, replacement) : []
+    const steps = isPolicyInUse(held.name, cluster) ? stepsFor(held, replacement) : []
     return steps.length > 0
       ? { kind: 'backups', state: 'needed', text: held.text, steps }
       : {

@@ -3,7 +3,7 @@ import { CLUSTER_POLICY } from '../../../../providers/projects/model/backups/pol
 import type { Consequence } from '../../../contract/consequence.ts'
 import type { Forecast } from '../../../contract/forecast.ts'
 import type { ProjectsContext } from '../api/context.ts'
-import { backupsHeldBy } from '../backups/held.ts'
+import { backupsHeldBy, isPolicyInUse } from '../backups/held.ts'
 
 /** Names the backups that the lost hosts hold. */
 export function backupForecast({ store, clusterOf }: ProjectsContext): Forecast {
@@ -16,7 +16,8 @@ export function backupForecast({ store, clusterOf }: ProjectsContext): Forecast 
         name: name === CLUSTER_POLICY ? 'the cluster' : name,
         outcome: 'reduced',
         text: `out of reach: ${text}`,
-        ...(others.length === 0 && { remedy: `${advice.text}: \`${advice.command}\`` }),
+        ...(others.length === 0 &&
+          isPolicyInUse(name, cluster) && { remedy: `${advice.text}: \`${advice.command}\`` }),
       }
     })
 }

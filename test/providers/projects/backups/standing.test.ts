@@ -7,6 +7,7 @@ import {
   policyFindings,
   verificationHints,
 } from '../../../../agent/features/projects/findings/rules/backups.ts'
+import { backupForecast } from '../../../../agent/features/projects/forecast/backups.ts'
 import { backupAdvice } from '../../../../providers/projects/backups/advice.ts'
 import { checkTargets, checkTasksOf } from '../../../../providers/projects/backups/checks.ts'
 import { fingerprintOf } from '../../../../providers/projects/backups/fingerprint.ts'
@@ -279,4 +280,16 @@ t.test('the fingerprint changes with the mounts, the dumps and the images of dat
   ]
   t.equal(new Set(await Promise.all(changes.map(of))).size, changes.length)
   t.equal(await of({ changed: 'web' }), await of({}))
+})
+
+t.test('what-if advises no backup of a removed project', async (t) => {
+  const { store, cluster, backUp } = setUp()
+  backUp()
+  const remedies = (more = {}) =>
+    backupForecast({ store, clusterOf: () => ({ ...cluster(), ...more }) })(
+      { lost: new Set(['n3']) },
+      [],
+    ).map(({ remedy }) => remedy)
+  t.match(remedies(), [/projects backup shop --to/])
+  t.same(remedies({ projects: [] }), [undefined])
 })
