@@ -1,6 +1,9 @@
+import { setImmediate } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { ClusterObstacles } from '../../../../agent/features/load-balancer/forwarding/cluster-obstacles.ts'
+import { OwnForwarding } from '../../../../agent/features/load-balancer/forwarding/own-forwarding.ts'
 import { askEach } from '../../../../discovery/mesh/reports.ts'
+import { Redirect } from '../../../../providers/forwarding/redirect.ts'
 
 const ADDRESSES = ['10.0.0.50', '10.0.0.51']
 const SSH = { project: 'git', protocol: 'tcp', port: 22 }
@@ -72,4 +75,37 @@ t.test('the first upgraded host reports the older agents', async (t) => {
     'warn forwarded-port-closed n1 cannot forward 22/tcp to "git": its agent is older than 0.8.0',
     'fail forwarded-port-closed n2 cannot forward 22/tcp to "git" at 10.0.0.50: its agent is older than 0.8.0',
   ])
+})
+
+t.test('a port counts as taken only once a look 5 s later confirms that', async (t) => {
+  const world = { nowMs: 0, problems: [] as object[] }
+  t.capture(Redirect.prototype, 'keep', async () => world.problems)
+  t.capture(Redirect.prototype, 'remove', async () => {})
+  const own = new OwnForwarding(
+    {
+      views: { portForwarder: {} },
+      descriptors: { carried: { listeners: 10 } },
+      options: () => ({ addresses: ADDRESSES, ports: [] }),
+      membership: { local: () => ({ meta: { floats: '01' } }), members: () => [] },
+      mesh: { neighbours: () => [] },
+      reports: { offer() {} },
+      clock: { now: () => world.nowMs },
+    },
+    'mark',
+  )
+  t.teardown(() => own.stop())
+  const look = async (nowMs: number, ...problems: object[]) => {
+    Object.assign(world, { nowMs, problems })
+    // Each change of the ports causes a look.
+    own.set([{ ...SSH, service: `s${nowMs}`, addresses: ADDRESSES }])
+    await setImmediate()
+    return own.problems()
+  }
+  t.same(await look(1000, TAKEN), [])
+  t.same(await look(5999, TAKEN), [])
+  t.same(await look(6000, TAKEN), [TAKEN])
+  await look(7000)
+  t.same(await look(20_000, TAKEN), [], 'the wait begins anew')
+  world.nowMs = 30_000
+  t.same(own.problems(), [], 'time alone confirms nothing')
 })
