@@ -10,6 +10,11 @@ export function isHostOf(subnet: Subnet, address: string): boolean {
   return numberOf(address) > first && numberOf(address) < last
 }
 
+/** Whether the IPv4 address is the first or the last one of this network. */
+export function isBoundOf(subnet: Subnet, address: string): boolean {
+  return Object.values(boundsOf(subnet)).includes(numberOf(address))
+}
+
 /** The highest address for a host of this network that is not in `taken`; null if there is none. */
 export function spareAddress(subnet: Subnet, taken: ReadonlySet<string>): string | null {
   const { first, last } = boundsOf(subnet)

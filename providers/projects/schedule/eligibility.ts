@@ -1,6 +1,6 @@
 import { compareText } from '../../../runtime/text.ts'
 import { spreadOverZones } from '../../../runtime/zones.ts'
-import { isHostOf } from '../../floating-address/subnet.ts'
+import { isBoundOf, isHostOf } from '../../floating-address/subnet.ts'
 import { projectOf } from '../model/groups.ts'
 import { overlaps, parseRanges } from '../model/ports/ranges.ts'
 import type { Assignment, HostSelector, Project } from '../model/project.ts'
@@ -62,11 +62,15 @@ export function whyNoAddress(
   if (status !== 'up') return null
   if (networks === undefined)
     return `${name} may not add ${address} until you run \`sudo constellation setup --project-addresses\` there`
-  const isInside = networks.some((network) => {
+  const subnets = networks.map((network) => {
     const [local = '', prefix] = network.split('/')
-    return isHostOf({ local, prefixlen: Number(prefix) }, address)
+    return { network, local, prefixlen: Number(prefix) }
   })
-  return isInside ? null : `${address} is outside the networks of ${name} (${networks.join(', ') || 'none'})`
+  if (subnets.some((each) => isHostOf(each, address))) return null
+  const bounded = subnets.find((each) => isBoundOf(each, address))
+  return bounded
+    ? `${address} is the first or last address of ${bounded.network}, which ${name} cannot use; choose one in between`
+    : `${address} is outside the networks of ${name} (${networks.join(', ') || 'none'})`
 }
 
 /** Tells whether a node is up and allowed by `--on`, but cordoned. */

@@ -54,6 +54,7 @@ export const NOTE_KINDS = {
   'plain-compose': 'always',
   'plain-http': 'once',
   'pool-risk': 'data',
+  'port-ends': 'always',
   'private-file': 'once',
   'published-port': 'once',
   'republished-port': 'always',

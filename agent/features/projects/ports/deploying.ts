@@ -8,9 +8,10 @@ import { isRemoved, liveVersions, without } from '../../../../providers/projects
 import { BadValue, FORWARDED_PORTS } from '../../../../providers/projects/spec/settings/kinds.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { ProjectsContext } from '../api/context.ts'
-import type { DeployPlan, DeployRequest, Refusal } from '../api/deploy/answers.ts'
+import type { DeployPlan, DeployRequest, PlanNote, Refusal } from '../api/deploy/answers.ts'
 import type { PortDetail } from '../api/schemas.ts'
 import type { ProjectInquiry } from '../deploy/inquiry.ts'
+import { notesOf } from '../deploy/notes.ts'
 import type { WriteDecision } from '../deploy/records.ts'
 import { portDetails } from './detail.ts'
 
@@ -65,7 +66,21 @@ export function withPorts(
     const isNews = port.isNotable === true && !before.some((each) => isDeepStrictEqual(each, port))
     return { ...port, isNotable: isOptionChanged || needsDecision || isNews }
   })
-  return ports.length === 0 ? decision : { ...decision, answer: { ...plan, ports } }
+  const notes = [...plan.notes, ...endingNotes(before, ports)]
+  return { ...decision, answer: { ...plan, notes, ...(ports.length > 0 && { ports }) } }
+}
+
+/** Names the ports that have followed the project and are no longer published. */
+function endingNotes(before: readonly PortDetail[], after: readonly PortDetail[]): PlanNote[] {
+  const published = after.flatMap(({ port }) => parseRanges(port))
+  const ending = before
+    .filter(({ addresses }) => addresses.length > 0)
+    .flatMap(({ port }) => parseRanges(port))
+    .filter((range) => !published.some((each) => overlaps(each, range)))
+  return notesOf(
+    'port-ends',
+    ending.length > 0 && `clients will no longer reach the project at ${ending.map(rangeText).join(', ')}`,
+  )
 }
 
 /** A new record has no homes yet, so its files tell whether data will tie it to a host. */

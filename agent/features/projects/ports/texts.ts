@@ -50,8 +50,9 @@ export function adviceOf(
     addresses.length > 0 &&
       overlaps(port, { protocol: 'tcp', first: 22, last: 22 }) &&
       'a host whose sshd listens on port 22 keeps that port; publish another one, such as 2222',
-    mayRequest && `--forward ${requestFor(port, all)} forwards it from ${source}`,
-    (mayRequest || addresses.length > 0) && risk !== null && RISKS[risk],
+    mayRequest &&
+      `--forward ${requestFor(port, all)} forwards it from ${source}${risk === null ? '' : `, but ${RISKS[risk]}`}`,
+    !mayRequest && addresses.length > 0 && risk !== null && RISKS[risk],
     first !== undefined &&
       (staysBehind || cause === 'taken') &&
       (port.isRouted

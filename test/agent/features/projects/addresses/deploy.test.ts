@@ -84,8 +84,9 @@ t.test('an address that cannot work is refused', async (t) => {
   for (const text of ['127.0.0.2', '224.0.0.1', '192.0.2.256', `${ADDRESS}/24`, 'fd00::1'])
     t.match(refused(await plan(withKey(WEB, `address: "${text}"`))), /IPv4 address/)
   t.equal((await put(requestOf(WEB, at(`${ADDRESS}\nlink`)))).statusCode, 400)
-  for (const address of ['198.51.100.1', '192.0.2.255'])
-    t.match(refused(await plan(WEB, at(address))), /outside the networks of n1 \(192.0.2.1\/24\)/)
+  for (const address of ['192.0.2.0', '192.0.2.255'])
+    t.match(refused(await plan(WEB, at(address))), /first or last address of 192.0.2.1\/24/)
+  t.match(refused(await plan(WEB, at('198.51.100.1'))), /outside the networks of n1 \(192.0.2.1\/24\)/)
   world.addressUses[OTHER] = 'is the router of n1'
   t.match(refused(await plan(WEB, at(OTHER))), `${OTHER} is the router of n1`)
   t.match(refused(await plan(WEB, at(ADDRESS, copies(2)))), /only one copy/)

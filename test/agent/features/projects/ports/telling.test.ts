@@ -14,15 +14,17 @@ t.test('the plan says what is forwarded, and names what stays behind with both r
   t.same((await shown(MAIL)).split('\n'), [
     '25/tcp: stays behind in a move, since mail ports are forwarded only on request',
     '--address IP gives the project an address that follows it',
-    '--forward auto,25/tcp forwards it from the floating address',
-    'forwarded clients have a private address, which can make a mail server an open relay',
+    '--forward auto,25/tcp forwards it from the floating address, but forwarded clients have a private address, which can make a mail server an open relay',
     "2222/tcp: forwarded from 10.0.0.50, which hides the client's address",
   ])
   t.match(
     await shown(MAIL, '--forward auto,25/tcp'),
     /^25\/tcp: forwarded .*\n.*open relay\n2222\/tcp: forwarded/,
   )
-  t.match(await shown(withKey(publishing('53:53/udp'), '')), /`forward: auto,53\/udp` .*\n.*open resolver/)
+  t.match(
+    await shown(withKey(publishing('53:53/udp'), '')),
+    /`forward: auto,53\/udp` .*, but .*open resolver/,
+  )
   t.match(await shown(`${publishing()}    network_mode: host\n`), /^any port: stays behind.*\n--address IP/)
   const { floating } = world
   world.floating = []
@@ -106,7 +108,7 @@ t.test('what-if judges each port by where the project and the address go', async
     ])
   const outcomes = (...args) => judged(...args).map(({ name, outcome }) => `${name} ${outcome}`)
   t.same(outcomes('n3'), ['10.0.0.50:25/tcp down', '10.0.0.50:2222/tcp moves'])
-  t.match(judged('n3')[0].remedy, /^--address IP.*\n--forward auto,25\/tcp.*\n.*open relay$/)
+  t.match(judged('n3')[0].remedy, /^--address IP.*\n--forward auto,25\/tcp.*, but .*open relay$/)
   t.equal(outcomes('n2')[0], '10.0.0.50:25/tcp reduced')
   t.equal(
     outcomes('n3', [{ node: 'n3', protocol: 'tcp', port: 2222, why: 'in use' }])[1],
@@ -130,4 +132,12 @@ t.test('a port that the agent or sshd uses is named', async (t) => {
   t.match(findings(), [{ detail: /^clients reach 8600\/tcp on n1/, remedy: /--forward none only ends/ }])
   await start('shop', 'n1', compose, { forward: ['none'] })
   t.same(findings(), [])
+})
+
+t.test('the plan names a forwarded port that ends', async (t) => {
+  const { start, deploy } = await portSite(t)
+  await start('shop', 'n1', SSH)
+  for (const compose of [publishing('2223:22'), publishing()])
+    t.match((await deploy('--dry-run', compose)).out, /no longer reach the project at 2222\/tcp/)
+  t.notMatch((await deploy('--dry-run', MAIL)).out, /no longer reach/)
 })
