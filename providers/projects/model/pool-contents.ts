@@ -1,6 +1,8 @@
 /* Which data items a pool has, and which it leaves on their host. */
 
 import { itemText, selectorOf } from './data-keys.ts'
+import { ProjectError } from './errors.ts'
+import { isPooled } from './pooled.ts'
 import type { ExcludedItem, Project } from './project.ts'
 import { copiesOf, liveVersions } from './record.ts'
 import type { DataItem, ProjectShape } from './version.ts'
@@ -8,6 +10,15 @@ import type { DataItem, ProjectShape } from './version.ts'
 /** Tells whether an item enters a pool only with `--standby-include`, because it does not belong to the project alone. */
 export function needsInclude({ key, scope, volume }: DataItem): boolean {
   return scope === 'local' && (key.startsWith('path:') || volume?.isExternal === true)
+}
+
+/** Tells whether the pool has the data of an item that `--standby-include` has named. */
+export function isIncluded(project: Project, key: string): boolean {
+  return (
+    isPooled(project) &&
+    project.standby.includes.includes(selectorOf(key)) &&
+    project.homes[0]?.places[key] !== undefined
+  )
 }
 
 /** Returns `Standby.includes` for a pool that has the items with these keys. */
@@ -55,4 +66,15 @@ export function itemsText(items: readonly Pick<DataItem, 'key'>[]): string {
 /** Returns the host whose own folders and volumes a project sees; "" if it has none. A project with only excluded items has no home. */
 export function presentHostOf(project: Project): string {
   return (project.homes[0] ?? copiesOf(project)[0])?.node ?? ''
+}
+
+/** Returns the refusal of `remove --volumes` for a pool that has an external volume. */
+export function externalVolumeInPool(volume: string): ProjectError {
+  return new ProjectError(
+    'PRJ_REFUSED',
+    `the external volume ${JSON.stringify(volume)} is in the pool, and --volumes would delete it`,
+    {
+      remedy: 'first deploy with --no-standby, which gives the volume its data back, or leave out --volumes',
+    },
+  )
 }

@@ -1,3 +1,4 @@
+import { externalVolumeInPool } from '../model/pool-contents.ts'
 import { isPooled } from '../model/pooled.ts'
 import type { Assignment, Placement, Project } from '../model/project.ts'
 import { copiesOf, isRemoved, liveVersions, newAssignment, without } from '../model/record.ts'
@@ -104,11 +105,7 @@ export interface DataDeletion {
 function requireNoExternalVolume(project: Project): void {
   if (!isPooled(project)) return
   const volume = project.standby.includes.find((each) => project.homes[0]?.places[`volume:${each}`])
-  if (volume !== undefined)
-    throw refused(
-      `the external volume ${JSON.stringify(volume)} is in the pool, and --volumes would delete it`,
-      'first deploy with --no-standby, which gives the volume its data back, or leave out --volumes',
-    )
+  if (volume !== undefined) throw externalVolumeInPool(volume)
 }
 
 /** Marks a project for removal, and its data too if `withData` is set. The scheduler deletes the record once all hosts have confirmed. */

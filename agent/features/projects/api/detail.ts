@@ -3,6 +3,7 @@ import { placeText } from '../../../../providers/projects/data/places.ts'
 import { isGeneratedName, selectorOf } from '../../../../providers/projects/model/data-keys.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { isOnlyOn, modeOf } from '../../../../providers/projects/model/mode.ts'
+import { isIncluded } from '../../../../providers/projects/model/pool-contents.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { ChangeOutcome, DataPlace, Project } from '../../../../providers/projects/model/project.ts'
 import { canaryPercent, isCanaryStalled, liveVersions } from '../../../../providers/projects/model/record.ts'
@@ -260,6 +261,7 @@ function dataOf(project: Project, cluster: Cluster): ProjectDetail['data'] {
     .map(({ key, scope, services }) => ({
       key,
       scope,
+      ...(isIncluded(project, key) && { isIncluded: true }),
       services: [...services],
       places:
         scope === 'excluded'

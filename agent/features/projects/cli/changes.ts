@@ -1,3 +1,5 @@
+import { itemText, selectorOf } from '../../../../providers/projects/model/data-keys.ts'
+import { externalVolumeInPool } from '../../../../providers/projects/model/pool-contents.ts'
 import type { Placement } from '../../../../providers/projects/model/project.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
@@ -51,7 +53,8 @@ export async function runChange(
   const version = isRollback && project.history.find(({ number }) => number === project.rollout?.to)
   if (options.json !== true) {
     if (nextDeploy) io.print(nextDeploy.text)
-    if (verb === 'move') for (const line of portsLeftBehind(project, name)) io.print(line)
+    if (verb === 'move')
+      for (const line of [...portsLeftBehind(project, name), ...dataLeftBehind(project, name)]) io.print(line)
     if (version) io.print(`Version ${version.number}: ${version.cause}`)
   }
   // Trouble in another group is no failure of `scale`.
@@ -59,6 +62,18 @@ export async function runChange(
     (verb === 'scale' && groupIn(detail, name)) || detail
   const goal = goalAfter(concerned(project))
   await watchChange(io, api, project, (now) => goal(now && concerned(now)), options, { nextDeploy })
+}
+
+function dataLeftBehind(project: ProjectDetail, record: string): readonly string[] {
+  const { data, move } = groupIn(project, record) ?? project
+  return section(
+    'Lacks',
+    data.flatMap(({ key, scope, places: [place] }) =>
+      move && scope === 'excluded' && place && place.node !== move.to
+        ? `${itemText(key)}, which stays on ${place.node}`
+        : [],
+    ),
+  )
 }
 
 function portsLeftBehind(project: ProjectDetail, record: string): readonly string[] {
@@ -135,6 +150,7 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const { volumes = false } = options
   const api = await connect(options, io)
   const detail = await call<ProjectDetail>(api, pathOf(name))
+  const included = volumes ? includedLines(detail) : []
   // An agent of 0.7.0 has no account, and decides by itself what it deletes.
   const account = volumes ? await fetchAccount(api, name) : null
   const doomed = account?.places.filter(({ sparedBecause }) => sparedBecause === null)
@@ -156,8 +172,12 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
     ? `This deletes these data of ${name} for good, and the snapshots in its pools. ${backups}`
     : `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions, restores and removed services have left on its hosts. ${backups}`
   const lines =
-    data.length === 0 ? [] : volumes ? [warning, ...data] : [...data, ...afterRemoval(name, detail)]
-  if (volumes && options.yes !== true) await confirmByName(io, name, [warning, ...data])
+    data.length + included.length === 0
+      ? []
+      : volumes
+        ? [warning, ...data, ...included]
+        : [...data, ...afterRemoval(name, detail)]
+  if (volumes && options.yes !== true) await confirmByName(io, name, [warning, ...data, ...included])
   // An empty list must not be taken for none, which would allow everything.
   const query = {
     volumes: volumes && 'true',
@@ -166,6 +186,20 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const project = await call<ProjectDetail>(api, pathOf(name), { method: 'DELETE', query })
   if (options.json !== true && (!volumes || options.yes === true)) io.print(lines)
   await watchChange(io, api, project, goalAfter(project), options)
+}
+
+/** Warns of the paths of the host that go with a pool. @throws ProjectError for an external volume, as the agent would after the question */
+function includedLines(project: ProjectDetail): readonly string[] {
+  const keys = (project.groups ?? [project]).flatMap(({ data }) =>
+    data.flatMap(({ key, isIncluded }) => (isIncluded ? key : [])),
+  )
+  const volume = keys.find((key) => key.startsWith('volume:'))
+  if (volume !== undefined) throw externalVolumeInPool(selectorOf(volume))
+  if (keys.length === 0) return []
+  const paths = keys.map((key) => JSON.stringify(selectorOf(key))).join(', ')
+  return [
+    `warning: this deletes the files in ${paths}, which are in the pool. To keep them, first deploy with --no-standby.`,
+  ]
 }
 
 function afterRemoval(name: string, project: ProjectDetail): readonly string[] {

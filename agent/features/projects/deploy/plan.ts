@@ -181,7 +181,7 @@ function remarksOf(
   const { old, next, hosts } = change
   const found = surveyRemarks(inquiry, next, hosts, cluster)
   const data = dataRemarks(inquiry, change)
-  const standby = standbyRemarks(inquiry, change)
+  const standby = standbyRemarks(inquiry, change, cluster.projects)
   const updates = updateRemarks(context, inquiry, change)
   const address = addressRemarks(inquiry, change, cluster)
   const zones = zoneRemarks(change, cluster.projects)

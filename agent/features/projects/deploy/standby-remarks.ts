@@ -1,7 +1,8 @@
 import type { Amendment } from '../../../../providers/projects/model/amendment.ts'
-import { itemText, selectorOf } from '../../../../providers/projects/model/data-keys.ts'
-import { needsInclude } from '../../../../providers/projects/model/pool-contents.ts'
+import { areOverlapping, itemText, selectorOf } from '../../../../providers/projects/model/data-keys.ts'
+import { excludedOf, needsInclude } from '../../../../providers/projects/model/pool-contents.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import type { NoteKind } from '../../../../providers/projects/spec/note-kinds.ts'
 import { quotedPlace } from '../api/detail.ts'
@@ -18,7 +19,11 @@ const WITHOUT_STANDBY: Amendment = {
 }
 
 /** Refuses a standby that has nothing to copy, and says what becomes of a pool that was found on a host. */
-export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: DeployChange): PlanRemarks {
+export function standbyRemarks(
+  inquiry: DeployInquiry,
+  { old, next, version }: DeployChange,
+  projects: readonly Project[],
+): PlanRemarks {
   const {
     name,
     survey,
@@ -63,6 +68,12 @@ export function standbyRemarks(inquiry: DeployInquiry, { old, next, version }: D
       ...poolNotes(next.standby.pool, new Map([...support].filter(([node]) => hosts.includes(node)))),
     )
   }
+  for (const { key } of excludedOf(next))
+    for (const other of projects.filter((each) => each.name !== name && !isRemoved(each)))
+      if (other.standby?.includes.some((path) => path.startsWith('/') && areOverlapping(`path:${path}`, key)))
+        note(
+          `warning: ${itemText(key)} has files in the pool of "${other.name}", and they leave with that project in a move or takeover`,
+        )
   if (found || (old !== null && isRemoved(old) && isPooled(old)))
     note(
       `the project had a standby, and continues with the data and snapshots in its pool on ${dataHolderOf(next)}`,

@@ -1,9 +1,9 @@
 import { othersIn, separatedItems } from '../../../../../providers/projects/data/account/sharing.ts'
 import { itemText } from '../../../../../providers/projects/model/data-keys.ts'
-import { lackedOn, presentHostOf } from '../../../../../providers/projects/model/pool-contents.ts'
+import { excludedOf, lackedOn, presentHostOf } from '../../../../../providers/projects/model/pool-contents.ts'
 import { abridged } from '../../../../../runtime/text.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
-import { finding } from '../codes.ts'
+import { finding, PROJECT_CODES } from '../codes.ts'
 import type { ProjectFacts } from './facts.ts'
 import { titleOf } from './with-names.ts'
 
@@ -31,5 +31,7 @@ export function lackedData({ project }: ProjectFacts): readonly Finding[] {
   const lacked = project.wanted === 'running' && holder !== '' && lackedOn(project, holder)
   if (!lacked) return []
   const seen = `${titleOf(project)} is on ${holder} without ${lacked}`
-  return [finding('project-lacks-excluded', { node: null, subject: project.name, seen })]
+  const host = excludedOf(project).find(({ node }) => node !== holder)?.node ?? 'HOST'
+  const remedy = PROJECT_CODES['project-lacks-excluded'].remedy.replace('HOST', host)
+  return [finding('project-lacks-excluded', { node: null, subject: project.name, seen, remedy })]
 }

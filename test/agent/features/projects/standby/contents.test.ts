@@ -91,7 +91,8 @@ t.test('remove --volumes does not delete an external volume with the pool', asyn
   const { run, cli, record } = await site(t)
   const homes = [{ node: 'n1', places: { ...PLACES, 'volume:ext': { volume: 'outer' } } }]
   await run(requestOf(fileOf(['ext']), wanted({ includes: ['ext'] })), { homes, current: null })
-  t.match(await cli('projects remove shop --volumes --yes -d'), { code: 1, err: /external volume "ext"/ })
+  for (const yes of ['', ' --yes'])
+    t.match(await cli(`projects remove shop --volumes -d${yes}`), { code: 1, err: /external volume "ext"/ })
   t.equal(record().wanted, 'running')
 })
 
@@ -171,4 +172,26 @@ t.test('a deploy after a removal tells the library from its stand-in', async (t)
   }
   t.match(await deploy('-d', LIBRARY), { code: 0 })
   t.match(record(), { homes: [{ node: 'n2' }], excluded: [{ key: MEDIA, node: 'n1' }] })
+})
+
+t.test('remove --volumes names the paths of the host that it deletes with the pool', async (t) => {
+  const { run, cli } = await site(t)
+  const homes = [{ node: 'n1', places: { ...PLACES, [MEDIA]: { path: '/srv/media' } } }]
+  await run(requestOf(LIBRARY, wanted({ includes: ['/srv'] })), { homes })
+  t.match((await cli('projects remove shop --volumes --yes -d')).out, /deletes the files in "\/srv\/media"/)
+})
+
+t.test('the plan names the project in whose pool an excluded path lies', async (t) => {
+  const { run, plan } = await site(t)
+  await run(requestOf(LIBRARY, wanted({ includes: ['/srv'] })), AT_N1, 'jelly')
+  const { notes } = await plan(LIBRARY, wanted({ excludes: ['/srv'] }))
+  t.match(notes.map(({ message }) => message).join(), /in the pool of "jelly"/)
+})
+
+t.test('a move says at its start that the library stays behind', async (t) => {
+  const { cli, change } = await withLibrary(t)
+  await change({ standby: undefined })
+  t.match(await cli('projects move shop n2 -d'), {
+    out: /Lacks: +the path "\/srv\/media", which stays on n1/,
+  })
 })
