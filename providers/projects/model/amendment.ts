@@ -1,5 +1,6 @@
 /* How a refusal says, in fields, which other options of `deploy` would avoid it. */
 
+import { adviceOf } from '../../../runtime/errors.ts'
 import { ProjectError } from './errors.ts'
 
 /** One use of an option of `deploy`, by its long name. */
@@ -37,4 +38,28 @@ export class RefusedFor extends ProjectError {
     super('PRJ_REFUSED', causes[0]?.message ?? '', { remedy: causes[0]?.remedy })
     this.causes = causes
   }
+}
+
+/** Returns the result of the second step. It runs even if the first is refused, so that one refusal has the causes of both. */
+export function withAllCauses<First, Result>(first: () => First, second: (passed?: First) => Result): Result {
+  let passed: First
+  try {
+    passed = first()
+  } catch (error) {
+    const causes = causesIn(error)
+    try {
+      second()
+    } catch (other) {
+      throw new RefusedFor([...causes, ...causesIn(other)])
+    }
+    throw error
+  }
+  return second(passed)
+}
+
+function causesIn(error: unknown): readonly RefusalCause[] {
+  if (error instanceof RefusedFor) return error.causes
+  if (!(error instanceof ProjectError) || error.code !== 'PRJ_REFUSED') throw error
+  const { problem: message, remedy = '' } = adviceOf(error)
+  return [{ message, remedy }]
 }

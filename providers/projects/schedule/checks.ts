@@ -3,13 +3,13 @@ import { ProjectError } from '../model/errors.ts'
 import { isSplit, projectOf } from '../model/groups.ts'
 import { type ModeKind, modeOf } from '../model/mode.ts'
 import type { Move, Placement, Project, Rollout } from '../model/project.ts'
-import { copiesOf, isRemoved, liveVersions, without } from '../model/record.ts'
+import { copiesOf, isRemoved, liveVersions, withHostReplaced, without } from '../model/record.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { whyNoMemory } from './memory.ts'
 import { refused, whyNoHost, withPlacement } from './placement-change.ts'
 import { place } from './placing.ts'
-import { refusedByHosts } from './port-clash.ts'
+import { otherHost, refusedByHosts } from './port-clash.ts'
 import { isExpendable } from './regrouping.ts'
 
 /* The preconditions that several commands share. */
@@ -93,19 +93,14 @@ export function checked(project: Project, cluster: Cluster): Project {
   requireFitStrategy(project)
   const { name } = project
   const hosts = copiesOf(place({ ...project, wanted: 'running' }, cluster)).map(({ node }) => node)
-  const { pinnedHosts, hasLocalData } = modeOf(project)
+  const { pinnedHosts } = modeOf(project)
   const isPinned = pinnedHosts !== null
   for (const node of hosts.flatMap((host) => nodeOf(cluster, host) ?? [])) {
     const reason =
       whyUnfit(name, liveVersions(project), node, cluster) ?? whyNoMemory(project, node.name, cluster)
     const runsThere = copiesOf(project).some((copy) => copy.node === node.name && copy.version !== null)
     if (reason !== null && (isPinned || runsThere))
-      throw refusedByHosts(
-        `${reason}; change that, or choose another host with ${runsThere || hasLocalData ? `\`constellation projects move ${name} NODE\`` : '--on'}`,
-        project,
-        cluster,
-        [node.name],
-      )
+      throw refusedOn(node.name, reason, project, cluster, runsThere)
   }
   requireMemoryOnStandby(project, cluster)
   if (isPinned && project.rollout !== null && !hosts.some((host) => statusOf(cluster, host) === 'up'))
@@ -119,6 +114,29 @@ export function checked(project: Project, cluster: Cluster): Project {
   if (!isPinned && !hosts.some(isUsable))
     throw refusedByHosts(`no host can run "${name}": ${whyNoHost(project, cluster)}`, project, cluster)
   return project
+}
+
+/** Only a project that exists can be moved, and only one without data can simply begin on another host. */
+function refusedOn(
+  host: string,
+  reason: string,
+  project: Project,
+  cluster: Cluster,
+  runsThere: boolean,
+): ProjectError {
+  const { hasLocalData, pinnedHosts } = modeOf(project)
+  const advice = `${reason}; change that, or choose another host with`
+  if (hasLocalData || runsThere) {
+    const message = cluster.projects.some((each) => each.name === project.name && !isRemoved(each))
+      ? `${advice} \`constellation projects move ${project.name} NODE\``
+      : `${reason}, and the data of "${project.name}" are on that host`
+    return refusedByHosts(message, project, cluster, [host])
+  }
+  const others = project.current === null && pinnedHosts?.length === 1 ? cluster.nodes : []
+  const free = others.find(
+    ({ name }) => whyNot(withHostReplaced(project, host, name), name, cluster) === null,
+  )
+  return refusedByHosts(`${advice} --on`, project, cluster, [host], otherHost('--on', host, free?.name))
 }
 
 function requireMemoryOnStandby(project: Project, cluster: Cluster): void {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { withAllCauses } from '../model/amendment.ts'
 import { ProjectError } from '../model/errors.ts'
 import { HEALTHY_WITHIN_MS } from '../model/health-limit.ts'
 import { modeOf } from '../model/mode.ts'
@@ -57,13 +58,6 @@ export interface Deploy {
  * @throws ProjectError `PRJ_REFUSED`; `PRJ_BUSY` during a move, or a rollout that has changed a host
  */
 export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
-  const project = withVersionDeployed(old, deploy, cluster)
-  if (deploy.standby !== undefined) return withStandbyOrder(project, deploy.standby, cluster)
-  requirePoolable(project)
-  return project
-}
-
-function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Cluster): Project {
   const { number, isForced, ...fields } = deploy.group ?? {}
   const base = old === null || isRemoved(old) ? { ...fields, ...begun(deploy.name, old) } : old
   // Every deploy may change the placement. `superseded` applies the stricter rule for a new version.
@@ -84,7 +78,8 @@ function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Clust
   const target = versionOf(base, base.rollout?.to ?? base.current)
   if (!isTurningBack && !isForced && target !== undefined && isSameContent(target, deploy.content)) {
     const next = { ...started(withFailureWithdrawn(base), cluster), healthyWithinMs }
-    return isDeepStrictEqual(placement, base.placement) ? next : placed(next, placement, cluster)
+    const isSame = isDeepStrictEqual(placement, base.placement)
+    return withStandbyOf(isSame ? next : placed(next, placement, cluster), deploy, cluster)
   }
   requireLentKept(base, deploy.content.shape, cluster)
   const idle = superseded(base, by, cluster)
@@ -96,7 +91,17 @@ function withVersionDeployed(old: Project | null, deploy: Deploy, cluster: Clust
     strategy,
     cluster,
   )
-  return checked(withPlacementsOfRollout(rolling, idle), cluster)
+  const project = withPlacementsOfRollout(rolling, idle)
+  return withAllCauses(
+    () => checked(project, cluster),
+    () => withStandbyOf(project, deploy, cluster),
+  )
+}
+
+function withStandbyOf(project: Project, { standby }: Deploy, cluster: Cluster): Project {
+  if (standby !== undefined) return withStandbyOrder(project, standby, cluster)
+  requirePoolable(project)
+  return project
 }
 
 /**

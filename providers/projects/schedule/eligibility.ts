@@ -112,7 +112,8 @@ export function whyPortInUse(
     const taken = portsOf(liveVersions(other)).find(
       (port) => ports.includes(port) && !areBoundApart(port, versions, liveVersions(other)),
     )
-    if (taken !== undefined) return `the project "${other.name}" has port ${taken} on ${host}`
+    if (taken !== undefined)
+      return `the project "${other.name}" has port ${taken} on ${host}${other.standby?.node === host ? ' (its standby)' : ''}`
   }
   return null
 }

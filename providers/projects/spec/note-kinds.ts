@@ -51,6 +51,7 @@ export const NOTE_KINDS = {
   'own-address': 'once',
   'own-proxy': 'once',
   'passed-tls': 'once',
+  'path-at-root': 'once',
   'plain-compose': 'always',
   'plain-http': 'once',
   'pool-risk': 'data',

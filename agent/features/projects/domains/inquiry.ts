@@ -18,6 +18,7 @@ import { badRequest } from '../../../http/base/errors.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, DeployRequest } from '../api/deploy/answers.ts'
 import { unsetPolicyOf } from '../deploy/settings/variables.ts'
+import { takenBehindProxy } from './own-proxy.ts'
 import { checkRoutedPorts, noteRepublished, offerUnpublishing, plannedDomains } from './remarks.ts'
 
 /** The meaning of the files of a deploy together with its domains, and what the plan says about those. */
@@ -79,7 +80,10 @@ export async function analyseWithDomains(
   const routingWith = (unpublish: boolean | undefined): Routing => ({
     domains,
     ...(unpublish !== undefined && { unpublish }),
-    unpublished: portsToUnpublish(domains, services, unpublish),
+    unpublished: [
+      ...portsToUnpublish(domains, services, unpublish),
+      ...(unpublish ? takenBehindProxy(name, domains, services, context.store.projects.values) : []),
+    ],
   })
   const routing = routingWith(asked.unpublish ?? (declared ? undefined : before?.unpublish))
   const analysis = await read(routing)

@@ -1,5 +1,6 @@
 /* What a plan says to a project that brings a proxy for ports 80 and 443, which Traefik needs for the domains. */
 
+import { routingOf } from '../../../../providers/projects/domains/claims.ts'
 import {
   type Binding,
   bindingsOf,
@@ -7,10 +8,18 @@ import {
   takesEntryPort,
 } from '../../../../providers/projects/domains/publishing.ts'
 import { type Amendment, adding } from '../../../../providers/projects/model/amendment.ts'
-import type { DomainRoute, Routing } from '../../../../providers/projects/model/routing.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved, liveVersions } from '../../../../providers/projects/model/record.ts'
+import {
+  type DomainRoute,
+  type Routing,
+  type ServicePort,
+  unpublishedOf,
+} from '../../../../providers/projects/model/routing.ts'
 import type { LoadedService } from '../../../../providers/projects/spec/load.ts'
 import type { Remarks } from '../../../../providers/projects/spec/remark.ts'
-import { HTTPS_PORT } from '../../../../providers/projects/spec/routes/web-ports.ts'
+import { HTTPS_PORT, webPorts } from '../../../../providers/projects/spec/routes/web-ports.ts'
 
 /** How each proxy is made to serve plain HTTP. The first entry counts that matches the image, or else the name of the service. */
 const PLAIN_HTTP: readonly (readonly [RegExp, string])[] = [
@@ -69,6 +78,42 @@ export function checkOwnProxies(
         adding('--unpublish'),
       )
   }
+}
+
+/**
+ * Returns the web ports behind a project's own proxy that `--unpublish` closes too, because another project publishes them. What other
+ * projects do later neither closes an open port nor opens a closed one.
+ */
+export function takenBehindProxy(
+  name: string,
+  domains: readonly DomainRoute[],
+  services: readonly LoadedService[],
+  records: ReadonlyMap<string, Project>,
+): readonly ServicePort[] {
+  const fronts = domains.map((route) => publisherOf(route, services))
+  if (!fronts.some((each) => isProxy(each) && bindingsOf(each).some(takesEntryPort))) return []
+  const before = routingOf(records.get(name))
+  const isTaken = ({ published }: Binding): boolean => {
+    const owners = [...records.values()].filter(
+      (each) =>
+        !isRemoved(each) &&
+        liveVersions(each).some(({ shape }) =>
+          shape.services.some(({ ports }) => ports.includes(`${published}/tcp`)),
+        ),
+    )
+    return owners.length > 0 && !owners.some((each) => projectOf(each) === name)
+  }
+  return services
+    .filter((each) => !fronts.includes(each))
+    .flatMap((service) =>
+      webPorts([service]).filter(({ port }) =>
+        bindingsOf(service).some(
+          (each) =>
+            each.port === port &&
+            (isTaken(each) || (before !== undefined && unpublishedOf(before, service.name).includes(port))),
+        ),
+      ),
+    )
 }
 
 /** Returns the remedy for a proxy that no domain leads to. Only a domain whose port the user has not named is redirected unasked. */

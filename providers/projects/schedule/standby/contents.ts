@@ -147,7 +147,7 @@ function locate(key: string, holder: string, facts: ContentsFacts): ExcludedItem
   const own = found.find(({ node, content }) => node === holder && content !== 'missing')
   const best =
     found.find(({ role }) => role === 'original') ?? [own ?? [], found].flat().find(mayHaveFiles) ?? own
-  if (facts.sightings?.has(holder) === false)
+  if (holder !== '' && facts.sightings?.has(holder) === false)
     throw refused(`${holder} did not say where it has ${itemText(key)}`, 'try again when that host answers')
   if (best === undefined) return { key, node: holder }
   return { key, node: best.node, place: best.place, ...(best.content === 'file' && { isFile: true }) }

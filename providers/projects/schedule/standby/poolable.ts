@@ -7,7 +7,7 @@ import { historyOf, originsOf } from '../../data/origins.ts'
 import type { HostSighting, Sightings } from '../../data/standby/sighting.ts'
 import { adding, type RefusalCause, RefusedFor } from '../../model/amendment.ts'
 import { areOverlapping, itemText, selectorOf } from '../../model/data-keys.ts'
-import { excludedOf, needsInclude } from '../../model/pool-contents.ts'
+import { excludedOf, itemsText, needsInclude } from '../../model/pool-contents.ts'
 import { dataHolderOf, isPooled } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { liveVersions } from '../../model/record.ts'
@@ -62,7 +62,8 @@ export function requirePoolable(
   const saved = historyOf(project).running.flatMap(({ key, scope }) =>
     hasBackups && scope === 'local' && !isOnlyRead(shape, key) ? key : [],
   )
-  throw new RefusedFor(causesOf(outside, reasonsToExclude(fresh, shape, room, dataBytes), saved))
+  const libraries = fresh.filter(({ key }) => isOnlyRead(shape, key) && own?.items[key]?.content !== 'file')
+  throw new RefusedFor(causesOf(outside, reasonsToExclude(fresh, shape, room, dataBytes), saved, libraries))
 }
 
 /** Tells whether a pool with these includes would lack a local item. */
@@ -108,13 +109,16 @@ function causesOf(
   items: readonly DataItem[],
   reasons: ReadonlyMap<string, string>,
   saved: readonly string[],
+  libraries: readonly DataItem[],
 ): readonly RefusalCause[] {
   const keys = items.flatMap(({ key }) => (reasons.has(key) ? [] : key))
   const flags = keys.map((key) => `--standby-include ${JSON.stringify(selectorOf(key))}`).join(' ')
+  const read = itemsText(libraries.filter(({ key }) => keys.includes(key)))
+  const caveat = `the project only reads ${read}. In the pool the files take room on two hosts, move with the project, and are deleted by \`remove --volumes\`; for a library, write --standby-exclude in place of --standby-include`
   const including = {
     message: `a standby would lack ${keys.map(itemText).join(', ')}`,
     remedy: `copy that into the pool with ${flags}. To leave a media library on its host, use --standby-exclude instead`,
-    amendment: adding('--standby-include', ...keys.map(selectorOf)),
+    amendment: { ...adding('--standby-include', ...keys.map(selectorOf)), ...(read !== '' && { caveat }) },
   }
   const excluding = [...reasons].map(([key, reason]) => ({
     message: `a standby would lack ${itemText(key)}, which ${reason}`,

@@ -1,4 +1,5 @@
 import type { FoundPool } from '../../data/survey.ts'
+import { withAllCauses } from '../../model/amendment.ts'
 import { includesOf } from '../../model/pool-contents.ts'
 import { dataHolderOf, isPooled, poolName, withoutStandby, withStandby } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
@@ -7,7 +8,7 @@ import type { Standby } from '../../model/standby.ts'
 import type { Cluster } from '../cluster.ts'
 import { refused } from '../placement-change.ts'
 import { place } from '../placing.ts'
-import { refusedByHosts } from '../port-clash.ts'
+import { otherHost, refusedByHosts } from '../port-clash.ts'
 import { poolReportOf, standbyCandidates, whyNotStandby } from './choosing.ts'
 import {
   type ContentsFacts,
@@ -88,17 +89,21 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
     standby,
     ...(isNew && { homes: [{ node: holder, places: {} }] }),
   }
-  // The record keeps a path that the file no longer names, because the pool still has its data for a rollback.
-  requirePoolable(
-    order.isComplete ? withStandby(next, { includes: selected }) : next,
-    order.sightings,
-    order.dataBytes,
-    order.hasBackups,
-  )
-  const checked = withEnteringItems(next, holder, order)
-  const obstacle = old === undefined ? order.obstacles?.get(holder) : undefined
-  if (obstacle !== undefined) throw refused(obstacle)
-  return { ...checked, standby: { ...standby, ...hostOf(project, holder, order, cluster) } }
+  const withContents = (): Project => {
+    // The record keeps a path that the file no longer names, because the pool still has its data for a rollback.
+    requirePoolable(
+      order.isComplete ? withStandby(next, { includes: selected }) : next,
+      order.sightings,
+      order.dataBytes,
+      order.hasBackups,
+    )
+    return withEnteringItems(next, holder, order)
+  }
+  return withAllCauses(withContents, (checked: Project = next) => {
+    const obstacle = old === undefined ? order.obstacles?.get(holder) : undefined
+    if (obstacle !== undefined) throw refused(obstacle)
+    return { ...checked, standby: { ...standby, ...hostOf(project, holder, order, cluster) } }
+  })
 }
 
 export const NEW_STANDBY: Omit<Standby, 'pool' | 'epochs'> = {
@@ -177,9 +182,15 @@ function hostOf(
     // After a takeover the same command names the holder, and still means the same pair of hosts.
     if (old !== undefined && (on === old.node || (on === holder && old.isChosen))) return { isChosen: true }
     const reason = whyNotStandby(project, holder, on, cluster) ?? obstacles?.get(on)
-    if (reason !== undefined)
-      throw refusedByHosts(`${on} cannot be the standby: ${reason}`, project, cluster, [on])
-    return { node: on, isChosen: true }
+    if (reason === undefined) return { node: on, isChosen: true }
+    const free = standbyCandidates(project, holder, cluster).find((name) => !obstacles?.has(name))
+    throw refusedByHosts(
+      `${on} cannot be the standby: ${reason}`,
+      project,
+      cluster,
+      [on],
+      otherHost('--standby-on', on, free),
+    )
   }
   if (old !== undefined) return on === 'any' ? { isChosen: false } : {}
   const candidates = standbyCandidates(project, holder, cluster)

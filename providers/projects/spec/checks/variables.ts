@@ -6,7 +6,8 @@ import { fieldOf, writtenText } from '../../../compose/values.ts'
 import { type Amendment, adding } from '../../model/amendment.ts'
 import { isReserved, NAME_HOME, OF_THE_USER, WRITE_IN_FULL } from '../environment.ts'
 import { environmentOf, type LoadedProject, remarkOf, SET_IT } from '../load.ts'
-import type { Remarks } from '../remark.ts'
+import { printable, quoted, type Remarks } from '../remark.ts'
+import { pathsAtRoot, valueThatNeeds } from './empty-values.ts'
 
 /** Compose has these on a host, where they would beat `.env` and defaults. */
 const OF_THE_HOST = ['PATH', 'DOCKER_HOST', 'DOCKER_CONFIG']
@@ -55,12 +56,23 @@ export function checkVariables(
   const lost = new Set(wanted.filter((each) => mayBeEmpty(each) && policy.before?.(each.name)))
   // An option that is proposed for other variables would empty the lost ones too.
   const amendment = lost.size === 0 ? ALLOW_UNSET : undefined
-  const isAllowed = (each: UnsetVariable): boolean => policy.isAllowed && mayBeEmpty(each) && !lost.has(each)
+  const isAllowed = (each: UnsetVariable): boolean =>
+    policy.isAllowed && mayBeEmpty(each) && !lost.has(each) && !valueThatNeeds(each, services)
   for (const each of wanted) {
     if (!each.isInEnvFile && named.has(each.name)) continue
-    if (isAllowed(each)) noteUnset(each, remarks)
-    else if (lost.has(each)) refuseLost(each, remarks)
-    else refuseUnset(each, remarks, amendment)
+    const needing = mayBeEmpty(each) && valueThatNeeds(each, services)
+    const caveat = rootWarning(each, pathsAtRoot(each, services))
+    if (isAllowed(each)) {
+      noteUnset(each, remarks)
+      if (caveat) remarks.note(each.where, caveat, '', { kind: 'path-at-root' })
+    } else if (lost.has(each)) refuseLost(each, remarks)
+    else if (needing)
+      remarks.refuse(
+        each.where,
+        `the variable ${each.name} is not set, and ${quoted(needing)} needs it`,
+        SET_IT,
+      )
+    else refuseUnset(each, remarks, amendment && caveat ? { ...amendment, caveat } : amendment)
     if (!each.isInEnvFile) named.add(each.name)
   }
   for (const each of wanted) if (!isAllowed(each)) remarks.settle(each.where)
@@ -83,6 +95,14 @@ export function checkVariables(
 /** Compose would have a value for a variable of the user and may have one for a reserved variable, so those never count as empty. */
 function mayBeEmpty({ name, requirement }: UnsetVariable): boolean {
   return requirement === undefined && !OF_THE_USER.has(name) && !isReserved(name)
+}
+
+function rootWarning({ name }: UnsetVariable, [first, ...more]: readonly Tree[]): string | null {
+  if (first === undefined) return null
+  const others = more.length > 0 ? `, like ${more.length} more` : ''
+  return printable(
+    `with an empty ${name}, ${quoted(first)} begins at / of the host${others}; if the data belong elsewhere, set it in .env`,
+  )
 }
 
 function noteUnset({ name, where, isInEnvFile }: UnsetVariable, remarks: Remarks): void {

@@ -15,6 +15,7 @@ import { dataFolders, isRelative, type Volume, volumesOf } from '../volumes.ts'
 import { discover } from './discover.ts'
 import { OWN_DISK, type ProjectDisk, refusal } from './disk.ts'
 import { FileGatherer, holdsFiles } from './gathering.ts'
+import { isExcess, isTooLarge, LargeFolders } from './large-folders.ts'
 import { type OfferedFolder, offeredFolders } from './writable.ts'
 
 /** What the caller says besides the path. */
@@ -107,8 +108,21 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
   const unshipped = await excludedAmong(readOnly, loaded, options)
   const folders = dataFolders(volumes, (file) => gathering.isFile(file), unshipped)
   const data = folders.map(({ source }) => source)
+  const refuse = async (error: unknown): Promise<never> => {
+    // No host has the folder of a source, and an option would contradict a file with settings.
+    if (!isExcess(error) || disk.top !== null || declaredDeploy(loaded, unheard)) throw error
+    const large: string[] = []
+    for (const source of new Set(readOnly.map((each) => each.source)))
+      if (
+        source !== '.' &&
+        inFolders(source, data) === null &&
+        (await isTooLarge(new FileGatherer(disk, folder), source, data))
+      )
+        large.push(source)
+    throw large.length === 0 ? error : new LargeFolders(options.name ?? loaded.project.name, error, large)
+  }
   for (const { source, where } of volumes.filter(isRelative))
-    if (inFolders(source, data) === null) await gathering.ship(source, where, data)
+    if (inFolders(source, data) === null) await gathering.ship(source, where, data).catch(refuse)
   const granted = secretsOf(loaded, unheard).files
   for (const { path: file, name } of granted) await gathering.ship(file, name.where, data)
   requireInside(gathering, files[0] ?? '')
@@ -123,7 +137,7 @@ async function gather(path: string, options: CollectOptions): Promise<Collected>
     ),
   }
   const excess = excessOf(bundle)
-  if (excess !== null) throw refusal('', excess, SHIP_LESS)
+  if (excess !== null) return refuse(refusal('', excess, SHIP_LESS))
   const inside = folders.filter(({ source }) => !isOutside(source))
   const filledFolders = inside.flatMap((each) => filled(disk, each, folder) ?? [])
   return {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { LargeFolders } from '../../../../../providers/projects/spec/collecting/large-folders.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
@@ -80,7 +81,42 @@ async function deploy(
   flags: DeployOptions,
   line: DeployCommandLine,
 ): Promise<void> {
-  const prepared = await requestOf(io, api, path, flags)
+  let variables: readonly string[] = []
+  const prepare = async (options: DeployOptions): Promise<PreparedDeploy> => {
+    const made = await requestOf(io, api, path, options)
+    variables = variablesTaken(made.request, made.options)
+    return made
+  }
+  const planOf = async (other: DeployCommandLine): Promise<DeployPlan> => {
+    const trial = await prepare({ ...other.options<DeployOptions>(), dryRun: true })
+    return (await firstPlan(io, api, path, trial)).answered
+  }
+  const refuse = async (
+    { project, refusals }: Pick<DeployPlan, 'project' | 'refusals'>,
+    plan: DeployPlan | null,
+  ): Promise<void> => {
+    const agreed = await answerRefusal(io, {
+      project,
+      refusals,
+      plan,
+      line,
+      options: flags,
+      planOf,
+      variables: () => variables,
+    })
+    if (agreed !== null) return deploy(io, api, path, agreed.options<DeployOptions>(), agreed)
+    io.exitCode = 1
+  }
+  let prepared: PreparedDeploy
+  try {
+    prepared = await prepare(flags)
+  } catch (error) {
+    if (!(error instanceof LargeFolders && (flags.standby ?? flags.standbyOn))) throw error
+    return refuse(
+      { project: error.project, refusals: error.causes.map((each) => ({ where: null, ...each })) },
+      null,
+    )
+  }
   const { notes, options, warnings, request: whole } = prepared
   io.note(warnings.map((warning) => `warning: ${warning}`))
   let { request, answered, put } = await firstPlan(io, api, path, prepared)
@@ -96,22 +132,7 @@ async function deploy(
   const unsent = 'notes' in request ? [] : notes
   const plan = { ...answered, notes: [...answered.notes, ...unsent] }
   const linesOf = options.verbose === true ? planLines : shortPlanLines
-  if (plan.refusals.length > 0) {
-    const planOf = async (other: DeployCommandLine): Promise<DeployPlan> => {
-      const trial = await requestOf(io, api, path, { ...other.options<DeployOptions>(), dryRun: true })
-      return (await firstPlan(io, api, path, trial)).answered
-    }
-    const agreed = await answerRefusal(io, {
-      plan,
-      line,
-      options,
-      planOf,
-      variables: variablesTaken(whole, options),
-    })
-    if (agreed !== null) return deploy(io, api, path, agreed.options<DeployOptions>(), agreed)
-    io.exitCode = 1
-    return
-  }
+  if (plan.refusals.length > 0) return refuse(plan, plan)
   if (options.json && options.dryRun) io.writeJson({ plan, project: null })
   const tell = (lines: readonly string[]): void => (options.json === true ? undefined : io.print(lines))
   tell([...linesOf(plan), ...sentAlong(whole, options), ''])

@@ -17,13 +17,14 @@ import { conflictLines } from './writable-folders.ts'
 
 const PLANS_MAX = 12
 
-/** A deploy whose plan has refusals. */
-interface RefusedDeploy {
-  readonly plan: DeployPlan
+/** A deploy that is refused. */
+interface RefusedDeploy extends Pick<DeployPlan, 'project' | 'refusals'> {
+  /** Null if the files were too large to be sent. */
+  readonly plan: DeployPlan | null
   readonly line: DeployCommandLine
   readonly options: { readonly json?: boolean; readonly yes?: boolean }
-  /** The names of the variables that the files take from the environment. */
-  readonly variables: readonly string[]
+  /** Returns the names of the variables that the files of the last plan take from the environment. */
+  readonly variables: () => readonly string[]
   /** Returns the plan of another command. It asks nobody, builds nothing and changes nothing. */
   readonly planOf: (line: DeployCommandLine) => Promise<DeployPlan>
 }
@@ -32,12 +33,14 @@ interface RefusedDeploy {
 interface AmendedDeploy extends Pick<RefusedDeploy, 'plan' | 'line'> {
   readonly removed: readonly Refusal[]
   readonly remaining: readonly Refusal[]
+  readonly caveats: Set<string>
 }
 
 /** Prints all causes of a refusal, and the command that is accepted if there is one. Returns that command if a person wants it run. */
 export async function answerRefusal(io: CliIo, refused: RefusedDeploy): Promise<DeployCommandLine | null> {
-  const { options, variables } = refused
-  const { removed, remaining, line, plan } = await amendedDeploy(io, refused)
+  const { options, project } = refused
+  const { removed, remaining, line, plan, caveats } = await amendedDeploy(io, refused)
+  const variables = refused.variables()
   const causes = [...removed, ...remaining]
   const command = remaining.length === 0 ? line.text(io.env, variables) : null
   if (options.json) io.writeJson({ plan: refused.plan, project: null, causes, command })
@@ -45,18 +48,19 @@ export async function answerRefusal(io: CliIo, refused: RefusedDeploy): Promise<
     ...refusalLines(removed),
     ...(removed.length > 0 && remaining.length > 0 ? ['', 'These remain even with other options:'] : []),
     ...refusalLines(remaining),
-    `constellation: ${refusedText({ project: plan.project, refusals: causes })}`,
+    `constellation: ${refusedText({ project, refusals: causes })}`,
   ])
   if (command === null) {
     io.note(conflictLines(remaining, (amendment) => line.amended(amendment).text(io.env, variables)))
     return null
   }
-  const caveats = new Set(removed.flatMap(({ amendment }) => amendment?.caveat ?? []))
   if (variables.length > 0) caveats.add(`the command needs ${variables.join(', ')} in its environment again`)
   io.note([
     '',
     // A deploy does not wait after its plan, so the user must see beforehand what happens to a project that runs.
-    ...(plan.from === null ? [] : ['The command below has this plan:', ...shortPlanLines(plan), '']),
+    ...(plan === null || plan.from === null
+      ? []
+      : ['The command below has this plan:', ...shortPlanLines(plan), '']),
     ...[...caveats].map((caveat) => `note: ${caveat}`),
     'This command is accepted:',
     `  ${command}`,
@@ -66,16 +70,25 @@ export async function answerRefusal(io: CliIo, refused: RefusedDeploy): Promise<
   return /^y(es)?$/i.test((await dialogue?.ask(['Run it now? [y/N]'])) ?? '') ? line : null
 }
 
-async function amendedDeploy(io: CliIo, { plan, line, planOf }: RefusedDeploy): Promise<AmendedDeploy> {
+async function amendedDeploy(
+  io: CliIo,
+  { plan, refusals, line, planOf }: RefusedDeploy,
+): Promise<AmendedDeploy> {
   const seen = new Map<string, Refusal>()
   const tried = new Set([line.words.join('\0')])
-  let remaining: readonly Refusal[] = plan.refusals
+  let remaining: readonly Refusal[] = refusals
+  const caveats = new Set<string>()
   while (remaining.length > 0 && tried.size <= PLANS_MAX) {
-    for (const refusal of remaining.toSorted((a, b) => Number(onlyDrops(a)) - Number(onlyDrops(b)))) {
+    let isReread = false
+    for (const refusal of remaining.toSorted((a, b) => turnOf(a) - turnOf(b))) {
+      // The other causes would come again in other words once the files have another meaning.
+      if (isReread && !changesFiles(refusal)) break
       // A wish is given up only if nothing else helps: a project seems to have no data for a standby until `~` has a meaning.
-      if (onlyDrops(refusal) && !tried.has(line.words.join('\0'))) break
+      if (givesUpWish(refusal) && !tried.has(line.words.join('\0'))) break
       const amendment = refusal.amendment && (await withHomeFolder(io, refusal.amendment))
       if (amendment && line.accepts(amendment)) line = line.amended(amendment)
+      if (amendment?.caveat) caveats.add(amendment.caveat)
+      isReread = changesFiles(refusal) && !tried.has(line.words.join('\0'))
       seen.set(placed(refusal), { ...refusal, ...(amendment && { amendment }) })
     }
     if (tried.has(line.words.join('\0'))) break
@@ -86,16 +99,28 @@ async function amendedDeploy(io: CliIo, { plan, line, planOf }: RefusedDeploy): 
     } catch (error) {
       if (!(error instanceof Error && 'code' in error)) throw error
       const { problem: message, remedy } = adviceOf(error)
-      remaining = [...remaining.filter(({ amendment }) => !amendment), { where: null, message, remedy }]
+      remaining = [
+        ...remaining.filter((each) => !each.amendment || !seen.has(placed(each))),
+        { where: null, message, remedy },
+      ]
       break
     }
   }
   for (const refusal of remaining) seen.delete(placed(refusal))
-  return { removed: [...seen.values()], remaining, line, plan }
+  return { removed: [...seen.values()], remaining, line, plan, caveats }
 }
 
-function onlyDrops({ amendment }: Refusal): boolean {
-  return amendment !== undefined && !amendment.add?.length
+function turnOf(refusal: Refusal): number {
+  return changesFiles(refusal) ? -1 : Number(givesUpWish(refusal))
+}
+
+function changesFiles({ amendment }: Refusal): boolean {
+  return ['--home', '--allow-unset'].includes(amendment?.add?.[0]?.option ?? '')
+}
+
+function givesUpWish({ amendment }: Refusal): boolean {
+  const option = amendment?.add?.[0]?.option
+  return amendment !== undefined && [undefined, '--on', '--standby-on'].includes(option)
 }
 
 /** Gives `--home` the folder of the user who has called sudo, which the agent cannot know. That of a laptop is on no host. */

@@ -1,3 +1,6 @@
+import { randomBytes } from 'node:crypto'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import t from 'tap'
 import { DeployCommandLine } from '../../../../../agent/features/projects/cli/deploy/command-line.ts'
 import { deployCommand } from '../../../../../agent/features/projects/cli/deploy/deploy-command.ts'
@@ -83,6 +86,77 @@ t.test('a second project on port 3000 gets --unpublish, but only if that frees t
   const { err } = await deploy(first, ASKED)
   t.match(err, /has port 2222\/tcp/)
   t.notMatch(err, 'is accepted')
+})
+
+t.test('a port that is taken where the data are hides no other cause, also behind a proxy', async (t) => {
+  const { obey, deploy, run, world, settle, record, root } = await refusedSite(t)
+  await run(
+    requestOf(appWith(`ports: ["3000:3000", "2222:22"], ${DATA}`), { standby: { on: 'n2' } }),
+    {},
+    'first',
+  )
+  world.survey = { homes: [{ node: 'n2', places: { 'path:/srv/a': { path: '/srv/a' } } }] }
+  const proxy = '  proxy: { image: nginx, ports: ["80:80", "443:443"] }'
+  const fileOf = (port: string) => appWith(`ports: ["${port}", "9090:9090"], volumes: ["/srv/a:/a"]`, proxy)
+  const { err } = await deploy(fileOf('2222:22'), ASKED)
+  t.match(err, /would lack the path[\s\S]*These remain[\s\S]*2222\/tcp on n2 \(its standby\)/)
+  t.notMatch(err, /projects move|--on/)
+  const { out, flags } = await obey(fileOf('3000:3000'), ASKED.replace('dry-run', 'detach'))
+  t.match(flags, /com --unpublish --standby-include \/srv\/a$/)
+  t.match(out, /not publish.*3000/)
+  t.same(record().versions[0]?.shape.services[0]?.ports, ['9090/tcp'])
+  await settle()
+  await root('DELETE /api/v1/projects/first')
+  t.match((await deploy(fileOf('3000:3000'), '--dry-run')).out, /version 1 /)
+})
+
+t.test('a project without data gets another host in place of one whose port is taken', async (t) => {
+  const { obey, run } = await refusedSite(t)
+  const compose = appWith(`ports: ["2222:22"], ${DATA}`)
+  await run(requestOf(compose, { placement: { on: { kind: 'nodes', nodes: ['n1'] } } }), {}, 'first')
+  t.match(await obey(compose, '--dry-run --on n1'), { flags: /^--dry-run --on n2$/, err: /in place of n1/ })
+  t.equal(
+    (await obey(compose, '--dry-run --on n2 --standby-on n1')).flags,
+    '--dry-run --on n2 --standby-on n3',
+  )
+})
+
+t.test(
+  'a folder that is too large to ship is excluded, and a library for the pool gets a note',
+  async (t) => {
+    const { obey, deploy, folder, world } = await refusedSite(t)
+    for (const [name, bytes] of Object.entries({ conf: 9, music: 3e6, films: 4e5 })) {
+      mkdirSync(join(folder, name))
+      writeFileSync(join(folder, name, 'a'), randomBytes(bytes))
+    }
+    const places = Object.fromEntries(
+      ['music', 'films'].map((name) => [`folder:${name}`, { path: join(folder, name) }]),
+    )
+    world.survey = { homes: [{ node: 'n1', places }] }
+    const compose = appWith(
+      'volumes: ["./conf:/c:ro", "./music:/m:ro", "./films:/f:ro", "/srv/p:/p:ro", "~/a:/a"]',
+    )
+    const { flags, err } = await obey(compose, '--dry-run --standby')
+    t.match(flags, '--standby --standby-exclude ./music --standby-exclude ./films --home')
+    t.match(err, /note: .*only reads the path "\/srv\/p".*--standby-exclude/)
+    t.equal(err.match(/would lack/g)?.length, 1)
+    t.notMatch((await deploy(compose, '--dry-run')).err, /These remain|FOLDER/)
+  },
+)
+
+t.test('--allow-unset is advised only where it can work, and says what becomes of a path', async (t) => {
+  const { obey, deploy } = await refusedSite(t)
+  const files = ['"$UP:/up"', '{ type: bind, source: $UP, target: /up }'].map((each) =>
+    appWith(`volumes: [${each}]`),
+  )
+  for (const compose of [...files, 'services: { app: { image: "app:$UP" } }'])
+    for (const flags of ['--dry-run', '--dry-run --allow-unset']) {
+      const { err } = await deploy(compose, flags)
+      t.match(err, /UP is not set, and .* needs it/)
+      t.notMatch(err, /allow-unset|SOURCE/)
+    }
+  const { err, out } = await obey(appWith('volumes: ["$ROOT/app:/a"]'), '--dry-run')
+  for (const text of [err, out]) t.match(text, '"$ROOT/app:/a" begins at / of the host')
 })
 
 t.test('a cause that no option removes is listed with the others, and no command is promised', async (t) => {

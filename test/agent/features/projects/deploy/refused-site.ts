@@ -24,7 +24,7 @@ export async function refusedSite(t: Test) {
     })
   }
   return {
-    ...{ ...server, env, deploy },
+    ...{ ...server, env, deploy, folder },
     /** Expects a refusal, has a shell split its last line, and expects that this command is accepted. */
     async obey(compose: string, flags: string) {
       const { code, err } = await deploy(compose, flags)

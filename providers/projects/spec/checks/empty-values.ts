@@ -1,0 +1,37 @@
+/* What an empty variable does to the volumes and images that use it. */
+
+import type { Tree, UnsetVariable } from '../../../compose/tree.ts'
+import { fieldOf, itemsOf, scalarText, writtenText } from '../../../compose/values.ts'
+import type { LoadedProject } from '../load.ts'
+
+type Services = LoadedProject['services']
+
+/** Returns a volume or an image that is invalid while this variable is empty. */
+export function valueThatNeeds(variable: UnsetVariable, services: Services): Tree | undefined {
+  const images = [...services.values()].flatMap(({ tree }) => fieldOf(tree, 'image') ?? [])
+  return [
+    ...mountsOf(services).filter((tree) => scalarText(tree).split(':').includes('')),
+    ...images.filter((tree) => /^[/:]|:$/.test(scalarText(tree))),
+  ].find((tree) => positionIn(tree, variable) >= 0)
+}
+
+/** Returns the volumes whose path begins at the top of the host while this variable is empty. */
+export function pathsAtRoot(variable: UnsetVariable, services: Services): readonly Tree[] {
+  return mountsOf(services).filter(
+    (tree) => positionIn(tree, variable) === 0 && scalarText(tree).startsWith('/'),
+  )
+}
+
+/** Returns the volumes in the short form, and the sources of the binds in the long form. */
+function mountsOf(services: Services): readonly Tree[] {
+  return [...services.values()]
+    .flatMap(({ tree }) => itemsOf(fieldOf(tree, 'volumes')))
+    .flatMap((item): Tree | Tree[] => {
+      if (item.kind !== 'map') return item
+      return scalarText(fieldOf(item, 'type')) === 'bind' ? (fieldOf(item, 'source') ?? []) : []
+    })
+}
+
+function positionIn(tree: Tree, { name, isInEnvFile }: UnsetVariable): number {
+  return isInEnvFile ? -1 : writtenText(tree).search(new RegExp(`\\$(${name}\\b|\\{${name}\\})`))
+}

@@ -1,0 +1,45 @@
+/* Finds the read-only folders that are too large to be shipped, as a media library is. */
+
+import { adviceOf } from '../../../../runtime/errors.ts'
+import { adding, RefusedFor } from '../../model/amendment.ts'
+import { ProjectError } from '../../model/errors.ts'
+import { excessOf, SHIP_LESS } from '../bounds.ts'
+import { printable } from '../remark.ts'
+import type { FileGatherer } from './gathering.ts'
+
+/** The refusal of a project whose folders could stay on their host with `--standby-exclude`. */
+export class LargeFolders extends RefusedFor {
+  readonly project: string
+
+  constructor(project: string, excess: ProjectError, folders: readonly string[]) {
+    const values = folders.map((each) => printable(`./${each}`))
+    const caveat = `the standby takes over without ${values.join(' and ')}, and backups omit that`
+    super([
+      {
+        message: adviceOf(excess).problem,
+        remedy: SHIP_LESS.replace('./FOLDER', () => values.join(' --standby-exclude ')),
+        amendment: { ...adding('--standby-exclude', ...values), caveat },
+      },
+    ])
+    this.project = project
+  }
+}
+
+/** Tells whether an error says that the files are too many or too large. */
+export function isExcess(error: unknown): error is ProjectError {
+  return error instanceof ProjectError && adviceOf(error).remedy === SHIP_LESS
+}
+
+/** Tells whether a folder alone is more than a version holds. @param gathering has no files yet */
+export async function isTooLarge(
+  gathering: FileGatherer,
+  folder: string,
+  data: readonly string[],
+): Promise<boolean> {
+  try {
+    await gathering.ship(folder, '', data)
+  } catch (error) {
+    return isExcess(error)
+  }
+  return excessOf({ composeFiles: [], files: gathering.files, variables: {} }) !== null
+}
