@@ -72,6 +72,8 @@ export interface NameSwap {
   readonly source?: DataPlace
   /** Where the data go that the name has had. */
   readonly kept: DataPlace
+  /** Those are no old copy of the project's data, but a user's checkout or a stand-in, so they are never deleted. */
+  readonly isForeign?: true
 }
 
 /**

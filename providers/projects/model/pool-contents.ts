@@ -50,6 +50,11 @@ export function excludedOf(project: Project): readonly ExcludedItem[] {
   )
 }
 
+/** Tells whether the next deploy treats an item as data even if it is a read-only folder. */
+export function staysData(item: { readonly scope: string; readonly isUnshipped?: boolean }): boolean {
+  return item.scope === 'excluded' || item.isUnshipped === true
+}
+
 /** Names the excluded items that a project lacks on a host, as in `the path "/srv/media" of n1`; null if it lacks none. */
 export function lackedOn(project: Project, host: string | null): string | null {
   const lacked = excludedOf(project).filter(({ node }) => node !== host)

@@ -83,6 +83,8 @@ export interface DataItem {
    * one host, and the project runs without it on the others (`ExcludedItem`).
    */
   readonly scope: 'local' | 'shared' | 'disposable' | 'excluded'
+  /** A read-only folder of `Bundle.unshipped`. It stays data after its exclusion has ended. */
+  readonly isUnshipped?: true
   /** The services that mount it. */
   readonly services: readonly string[]
   /** For a named volume: what the file says about it. `name` is null unless the file chooses the engine's name. */

@@ -123,7 +123,11 @@ async function meaningOf(
   const sources = Object.fromEntries(mounted.map(({ volume, source }) => [volume, source]))
   const shape = {
     services,
-    data: data.items,
+    data: data.items.map((item) =>
+      bundle.unshipped?.some((path) => item.key === `folder:${path}`)
+        ? { ...item, isUnshipped: true as const }
+        : item,
+    ),
     secrets,
     ...(mounted.length > 0 && { sources }),
     ...(routing && { routing }),

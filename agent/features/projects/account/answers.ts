@@ -14,7 +14,7 @@ export const DataPlaceEntry = typed<AccountEntry>(
       Type.Object({ path: Type.String() }),
       Type.Object({ pool: Type.String(), snapshot: Type.Optional(Type.String()) }),
     ]),
-    state: Type.Enum(['live', 'standby', 'replaced', 'unsent', 'incoming']),
+    state: Type.Enum(['live', 'standby', 'replaced', 'unsent', 'incoming', 'unused']),
     bytes: nullable(Type.Integer({ description: 'On the disk; null if it was not counted in time' })),
     at: nullable(text('When it was replaced, or else first used; for a pool, its newest snapshot. ISO 8601')),
     usedBy: Type.Array(text('Another project, a container or a backup repository')),

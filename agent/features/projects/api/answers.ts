@@ -153,6 +153,7 @@ const RecordDetail = Type.Object({
     Type.Object({
       key: Type.String(),
       scope: Type.Enum(['local', 'shared', 'disposable', 'excluded']),
+      isUnshipped: Type.Optional(flag('A read-only folder that is data, since it is or was excluded')),
       isIncluded: Type.Optional(flag('An absolute path or an external volume whose data are in the pool')),
       services: Names,
       places: Type.Array(

@@ -258,9 +258,10 @@ function dataOf(project: Project, cluster: Cluster): ProjectDetail['data'] {
       .filter((each) => each.key === key)
       .map(({ node, place }) => ({ node, place: place ? placeName(place) : selectorOf(key) }))
   return [...new Map(items.map((item) => [item.key, item])).values()]
-    .map(({ key, scope, services }) => ({
+    .map(({ key, scope, services, isUnshipped }) => ({
       key,
       scope,
+      ...(isUnshipped && { isUnshipped }),
       ...(isIncluded(project, key) && { isIncluded: true }),
       services: [...services],
       places:

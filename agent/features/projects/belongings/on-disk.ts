@@ -96,6 +96,7 @@ async function unusedData(
       : `data of "${project}" that no copy uses`,
     unsent: `writes of "${project}" that it had not sent before a takeover`,
     replaced: `older data of "${project}" that were set aside`,
+    unused: `what "${project}" has used in place of excluded data`,
   }
   return Object.entries(titles).flatMap(([state, title]): Belonging | [] => {
     const same = own.filter((each) => each.state === state)
@@ -109,6 +110,7 @@ async function unusedData(
     const steps = [
       isRemoved &&
         state !== 'replaced' &&
+        state !== 'unused' &&
         `to move them, first deploy it again, with its folder in place of FOLDER: \`sudo constellation deploy FOLDER --name ${project}\``,
       paths.length > 0 && archiveStep(node, `${project}-${state}`, paths),
       `see their sizes, and whether newer data exist: \`sudo constellation projects data ${project}\``,

@@ -4,8 +4,9 @@ import { buildWishesOf, type ProjectBuilds } from '../../../../providers/project
 import { revisionContexts } from '../../../../providers/projects/builds/revision-contexts.ts'
 import { selectorOf } from '../../../../providers/projects/model/data-keys.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
-import { excludedOf } from '../../../../providers/projects/model/pool-contents.ts'
+import { staysData } from '../../../../providers/projects/model/pool-contents.ts'
 import type { FollowedSource } from '../../../../providers/projects/model/project.ts'
+import { liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { CallerEnvironment } from '../../../../providers/projects/model/version.ts'
 import { collect } from '../../../../providers/projects/spec/collecting/collect.ts'
 import { offered } from '../../../../providers/projects/spec/environment.ts'
@@ -44,7 +45,8 @@ export async function readRevision(
     env: offered(given.variables),
     excludesOf: () =>
       groupsOf(name, store.projects.values.values())
-        .flatMap(excludedOf)
+        .flatMap((record) => liveVersions(record).at(-1)?.shape.data ?? [])
+        .filter(staysData)
         .map(({ key }) => selectorOf(key)),
   })
   const request = {

@@ -335,7 +335,7 @@ export const PROJECT_CODES = {
     meaning:
       "A folder or volume that the Compose file names has other data than the project's, or something else uses it. The project does not see what you write there, and a backup of it lacks the project's data.",
     remedy:
-      'Rename that folder, or remove that volume once nothing needs it. Within a minute, the name then leads to the live data, which `constellation projects data NAME` lists.',
+      'Rename that file or folder, or remove that volume once nothing needs it. Within a minute, the name then leads to the live data, which `constellation projects data NAME` lists. Then write again what the project should see, such as an exported certificate.',
   },
   'project-visitors-mixed': {
     check: 'projects',

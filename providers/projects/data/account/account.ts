@@ -32,6 +32,8 @@ export interface FoundPlace {
   readonly foreignBecause?: string
   /** It lies outside of `projects.data_dir`, so a removal leaves it to the user. */
   readonly isOutside?: true
+  /** The project has mounted it in place of an excluded item of another host. */
+  readonly isStandIn?: true
   /** It is an absolute path on a file system that other hosts may mount too. */
   readonly mayBeShared?: true
   /** Of a pool: the latest epoch of which it has data, and the epochs that it has a writable subvolume of. */
@@ -51,7 +53,7 @@ export interface Inventory {
   readonly exclusions: readonly { readonly id: string; readonly nodes: readonly string[] }[]
 }
 
-export const PLACE_STATES = ['live', 'standby', 'replaced', 'unsent', 'incoming'] as const
+export const PLACE_STATES = ['live', 'standby', 'replaced', 'unsent', 'incoming', 'unused'] as const
 
 /** A place with its verdict. */
 export interface AccountEntry extends Pick<FoundPlace, 'place' | 'bytes' | 'at' | 'usedBy'> {

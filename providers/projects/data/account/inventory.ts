@@ -107,6 +107,8 @@ async function plainPlaces(
     role: Trace['role'],
   ): string | undefined => {
     if (isExcludedPlace(place, marks)) return 'it is excluded from the standby, and backups omit it'
+    if (marks.kept.some(({ swaps }) => swaps?.some((swap) => swap.isForeign && isSame(swap.kept, place))))
+      return 'it is no old copy, and may have files that the live data lack; compare it, and delete it yourself'
     // The copy that a move or a restore has made of an external volume is the project's own.
     const isOriginal = (key: string): boolean =>
       'path' in place
@@ -146,6 +148,7 @@ async function plainPlaces(
       existing.some((each) => each.role !== 'stale' && holds(place, each.place) && !isSame(place, each.place))
     const why = holdsCurrent ? 'it contains current data' : foreignBecause(place, keys, trace.role)
     const isOutside = 'path' in place && pathBelow(dataDir, place.path)?.split(/[./]/)[0] !== name
+    const isStandIn = trace.role === 'current' && (used?.excluded?.[key] ?? 'original') !== 'original'
     const mayBeShared = 'path' in place && key === `path:${place.path}` && !isOnLocalDisk(place.path)
     return [
       {
@@ -155,6 +158,7 @@ async function plainPlaces(
         bytes: null,
         usedBy: [],
         ...(why && { foreignBecause: why }),
+        ...(isStandIn && { isStandIn }),
         ...(isOutside && { isOutside }),
         ...(mayBeShared && { mayBeShared }),
       },

@@ -1,5 +1,6 @@
 import { compareText } from '../../../../runtime/text.ts'
 import { areOverlapping, itemText } from '../../model/data-keys.ts'
+import { presentHostOf } from '../../model/pool-contents.ts'
 import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { isRemoved } from '../../model/record.ts'
@@ -79,6 +80,7 @@ function stateOf(found: Placed, all: readonly Placed[], evidence: Evidence): Sta
     (home) => home.node === node && Object.values(home.places).some((each) => holds(place, each)),
   )
   if (isNamed || role === 'scratch') return 'live'
+  if (found.isStandIn && !(evidence.record && presentHostOf(evidence.record) === node)) return 'unused'
   if (role !== 'current') return role === 'stale' ? 'replaced' : 'incoming'
   // A user has chosen other data since, as with a restore, and this host has not marked its own yet.
   const items = evidence.record?.versions.at(-1)?.shape.data ?? []

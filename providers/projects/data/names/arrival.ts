@@ -33,7 +33,8 @@ export async function planArrival(
 ): Promise<readonly NameSwap[] | undefined> {
   if (!(await host.mayName?.(signal))) return undefined
   const names = await userNamesOn(host, project, arrival, signal)
-  const planned = await planSwaps(host, project.name, { ...arrival, names }, signal)
+  const arriving = Object.keys(names).filter((key) => !project.excluded?.some((each) => each.key === key))
+  const planned = await planSwaps(host, project.name, { ...arrival, names, arriving }, signal)
   return planned.map(({ hasData: _, ...swap }) => swap)
 }
 

@@ -8,7 +8,7 @@ import type { ProjectShape } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { usersOf } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
-import { isCeded, isExcludedPlace, type NameSwap, type ProjectMarks, wasUsed } from '../marks.ts'
+import { isCeded, isExcludedPlace, leftMarkOf, type NameSwap, type ProjectMarks, wasUsed } from '../marks.ts'
 import { type DataLocations, holds, isPlainVolume } from '../places.ts'
 import { TOP } from '../storage.ts'
 import { entriesOf } from '../tar.ts'
@@ -63,6 +63,7 @@ export async function userNamesOn(
 /**
  * Plans a swap for each of these names that is free, or has data of this project that nobody else uses.
  * @param live names that have the project's current data. The caller has checked who uses those
+ * @param arriving the keys of items that come to this host and are not excluded, so that a former stand-in gives way
  */
 export async function planSwaps(
   host: DataHost,
@@ -72,11 +73,13 @@ export async function planSwaps(
     names,
     marks,
     live = [],
+    arriving = [],
   }: {
     readonly id: string
     readonly names: DataLocations
     readonly marks: ProjectMarks
     readonly live?: readonly DataPlace[]
+    readonly arriving?: readonly string[]
   },
   signal: AbortSignal,
 ): Promise<readonly PlannedSwap[]> {
@@ -120,13 +123,31 @@ export async function planSwaps(
       swap.hasData &&
       isExcludedPlace(name, marks) &&
       ('path' in name || !(await isEmpty(host, name, signal)))
-    )
-      continue
+    ) {
+      if (!arriving.includes(key) || key.startsWith('path:') || marks.used?.excluded?.[key] !== 'stand-in')
+        continue
+      swap = { ...swap, isForeign: true }
+    }
+    if (swap.hasData && isBesideFile(host, swap) && wasVacated(name, marks, isLive))
+      swap = { ...swap, isForeign: true }
     if (swap.hasData && (!isOwn || (!isLive && isCeded(name, marks)))) continue
     const mayBeUsed = !isLive && (swap.hasData || 'volume' in name)
     if (!mayBeUsed || (await usersOf(host, project, [name], signal)).length === 0) swaps.push(swap)
   }
   return swaps
+}
+
+function isBesideFile(host: DataHost, { key, name }: NameSwap): boolean {
+  return key.startsWith('folder:') && 'path' in name && pathBelow(host.dataDir(), name.path) === null
+}
+
+/** Tells whether this host has left only a link or a mount under a name, so that any files there are a user's. */
+function wasVacated(name: DataPlace, marks: ProjectMarks, isLive: boolean): boolean {
+  const isAmong = (places: DataLocations = {}): boolean =>
+    Object.values(places).some((each) => holds(each, name))
+  if (!wasUsed(name, marks)) return isAmong(marks.shown?.places)
+  const left = leftMarkOf(marks.left, name)
+  return !isLive && marks.renamed.some(({ id, places }) => id === left?.id && isAmong(places))
 }
 
 /** Returns these places as they are once the swaps are done. */

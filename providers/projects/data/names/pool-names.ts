@@ -80,7 +80,10 @@ export async function showPool(data: PooledData, signal: AbortSignal): Promise<b
       signal,
     )
     const id = `p${Math.floor(host.now().wallMs).toString(36)}`
-    const planned = await planSwaps(host, project.name, { id, names: wanted, marks }, signal)
+    const compared = comparedKeysOf(host, project.versions.at(-1))
+    const possible = await planSwaps(host, project.name, { id, names: wanted, marks }, signal)
+    // A checkout may have edits that are not deployed yet, and the project does not need its name.
+    const planned = possible.filter(({ key, isForeign }) => !(isForeign && compared.includes(key)))
     const swaps = planned.flatMap(({ staged: _, hasData, ...swap }) => (hasData ? [swap] : []))
     // A running container would keep its volume in existence without a folder, and so keep the name from the pool.
     if (swaps.length > 0 && (await isRunByPlainCompose(host.storage, project.name, signal))) return false
@@ -91,7 +94,6 @@ export async function showPool(data: PooledData, signal: AbortSignal): Promise<b
         (await host.storage.volume(name.volume, signal))?.Labels?.[POOL_LABEL] === pool.name)
     const names: Record<string, DataPlace> = {}
     const taken: DataPlace[] = []
-    const compared = comparedKeysOf(host, project.versions.at(-1))
     for (const entry of Object.entries(wanted))
       if (await isOurs(entry)) names[entry[0]] = entry[1]
       else if (!compared.includes(entry[0])) taken.push(entry[1])

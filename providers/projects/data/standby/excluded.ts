@@ -1,9 +1,9 @@
 /*
  * The items that `--standby-exclude` keeps out of a pool. One host has the original. Any other host that runs the project mounts a
- * stand-in: its own folder or volume of that name. Nothing copies, renames or deletes either.
+ * stand-in: its own folder or volume of that name. Nothing copies, renames or deletes either while the item is excluded.
  */
 
-import { presentHostOf } from '../../model/pool-contents.ts'
+import { presentHostOf, staysData } from '../../model/pool-contents.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import type { DataItem } from '../../model/version.ts'
 import type { Choice } from '../choices.ts'
@@ -67,15 +67,26 @@ export async function writtenStandIns(
   project: Project,
   signal: AbortSignal,
 ): Promise<readonly DataPlace[]> {
-  const away = (project.excluded ?? []).filter(({ node }) => node !== host.node)
+  const away = [
+    ...(project.excluded ?? []).filter(({ node }) => node !== host.node),
+    ...formerlyExcluded(project),
+  ]
   if (away.length === 0 || presentHostOf(project) === host.node) return []
   const { used } = await host.marks.read(project.name, signal)
   const written: DataPlace[] = []
-  for (const { key } of away) {
+  for (const key of new Set(away.map((each) => each.key))) {
     const place = used?.excluded?.[key] === 'stand-in' && used.places[key]
     if (place && (await contentAt(host, place, signal)) === 'filled') written.push(place)
   }
   return written
+}
+
+/** Returns the local items that the stored versions show to have been excluded. Other projects cost no look at the marks. */
+function formerlyExcluded({ versions }: Project): readonly DataItem[] {
+  const keys = versions.flatMap(({ shape }) => shape.data.filter(staysData).map(({ key }) => key))
+  return (versions.at(-1)?.shape.data ?? []).filter(
+    ({ key, scope }) => scope === 'local' && keys.includes(key),
+  )
 }
 
 /** Tells what a folder or a volume has, without creating it. @throws DockerError */

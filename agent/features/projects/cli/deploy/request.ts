@@ -1,5 +1,6 @@
 import { loginsFor } from '../../../../../providers/projects/images/logins.ts'
 import { selectorOf } from '../../../../../providers/projects/model/data-keys.ts'
+import { staysData } from '../../../../../providers/projects/model/pool-contents.ts'
 import type { HostSelector, Placement } from '../../../../../providers/projects/model/project.ts'
 import { analyse } from '../../../../../providers/projects/spec/analyse.ts'
 import { collect } from '../../../../../providers/projects/spec/collecting/collect.ts'
@@ -173,7 +174,7 @@ export async function requestOf(
 async function excludesInForce(api: ApiClient, name: string): Promise<readonly string[]> {
   const { status, body } = await api.send(pathOf(name))
   const data = status === 200 ? (api.parse(body) as ProjectDetail).data : []
-  return data.flatMap(({ key, scope }) => (scope === 'excluded' ? selectorOf(key) : []))
+  return data.filter(staysData).map(({ key }) => selectorOf(key))
 }
 
 /** The agent reads the files of a source by itself, now and later, so it gets only what they take from here. */

@@ -195,3 +195,16 @@ t.test('a move says at its start that the library stays behind', async (t) => {
     out: /Lacks: +the path "\/srv\/media", which stays on n1/,
   })
 })
+
+t.test('a read-only folder stays data after its exclusion has ended', async (t) => {
+  const { deploy, change, record } = await site(t)
+  mkdirSync(join(t.testdirName, 'music'))
+  writeFileSync(join(t.testdirName, 'music', 'song'), Buffer.alloc(5e6))
+  const file = fileOf(['./music:ro'])
+  t.match(await deploy('-d --standby --standby-exclude ./music', file), { code: 0 })
+  for (const current of [1, 2]) {
+    await change({ standby: undefined, current, rollout: null, ...AT_N1 })
+    t.match(await deploy('-d', file), { code: 0, err: /^$/ })
+    t.match(record().versions.at(-1).shape.data[0], { key: 'folder:music', scope: 'local' })
+  }
+})

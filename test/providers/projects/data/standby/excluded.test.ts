@@ -24,18 +24,24 @@ t.test('only a stand-in for a folder may begin empty', async (t) => {
 })
 
 t.test('a host reports the files that a project has left in a stand-in', async (t) => {
-  const findings = (holder: string, content: string, role = 'stand-in') => {
+  const findings = (holder: string, content: string, role = 'stand-in', more = {}) => {
     const used = { places: { [KEY]: PLACE }, excluded: { [KEY]: role } }
     const host = {
       node: 'n2',
       marks: { read: async () => ({ used }) },
       storage: { look: async () => content },
     }
-    return standInFindings(host, [projectOn(holder)], new AbortController().signal).then((found) => [
-      ...found.values(),
-    ])
+    return standInFindings(host, [{ ...projectOn(holder), ...more }], new AbortController().signal).then(
+      (found) => [...found.values()],
+    )
   }
   t.match(await findings('n1', 'filled'), [{ code: 'project-excluded-writes', node: 'n2' }])
+  const endedAs = (last: string) => ({
+    excluded: undefined,
+    versions: ['excluded', last].map((scope) => ({ shape: { data: [{ key: KEY, scope }] } })),
+  })
+  t.equal((await findings('n1', 'filled', 'stand-in', endedAs('local'))).length, 1, 'after the exclusion')
+  t.same(await findings('n1', 'filled', 'stand-in', endedAs('shared')), [])
   t.same(await findings('n1', 'empty'), [])
   t.same(await findings('n2', 'filled'), [], 'the project still sees them')
   t.same(await findings('n1', 'filled', 'own-files'), [], 'the user keeps a copy there')
