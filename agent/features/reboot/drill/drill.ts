@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { pause } from '../../../../runtime/wait.ts'
-import { counted } from '../../../../runtime/words.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { DrillReport, DrillState, RouteReport } from './answers.ts'
 import type { DrilledHost } from './drilled-host.ts'
 import type { DrillKeys } from './keys.ts'
 import type { Probe, Probes } from './probes.ts'
+import { routesAndPorts } from './text.ts'
 import { SILENCE_MS } from './timing.ts'
 
 const LOOK_MS = 1000
@@ -40,7 +40,7 @@ export class Drill {
     this.id = `${collaborators.host.mesh.id}.${randomUUID()}`
     this.#durationMs = durationMs
     this.#with = collaborators
-    this.#progress = `baseline: probing ${counted(collaborators.probes.active.length, 'route')}`
+    this.#progress = `baseline: probing ${routesAndPorts(collaborators.probes.active.map(({ target }) => ({ protocol: target.port?.protocol })))}`
   }
 
   /** Returns where it stands. The drill goes on only while somebody calls this. */

@@ -34,7 +34,8 @@ export function planLines(
   seconds: number,
 ): readonly string[] {
   const { node, from, address, leases, moving, dependents, routes } = plan
-  const probed = routesAndPorts(routes.filter(({ whyNotProbed }) => whyNotProbed === null))
+  const probed = routes.filter(({ whyNotProbed }) => whyNotProbed === null)
+  const ports = probed.flatMap(({ name, protocol }) => (protocol === undefined ? [] : name))
   const item = (what: string, names: readonly string[]) =>
     names.length > 0 ? [`${what}: ${names.join(', ')}`] : []
   return paragraphs([
@@ -46,7 +47,8 @@ export function planLines(
       ...item('leases that it gives up', leases),
       ...item('projects that move (one with a standby or --once is down meanwhile)', moving),
       ...item(`not taken out, because only ${node} runs them`, dependents.map(nameOf)),
-      `${from} probes ${probed} ${address === null ? `through its own Traefik; visitors who come to the address of ${node} are not tested` : `at ${address}`}`,
+      `${from} probes ${counted(probed.length - ports.length, 'route')} ${address === null ? `through its own Traefik; visitors who come to the address of ${node} are not tested` : `at ${address}`}`,
+      ...item(`ports that ${from} probes`, ports),
     ]),
     unprobedLines(routes),
   ])
@@ -73,7 +75,18 @@ export function reportLines(
     expiring: `${node} is still drained. That ends by itself once the cluster has a leader.`,
   }[report.host]
   return paragraphs([
-    renderTable(['ROUTE', 'RESULT', 'BASELINE', 'REQUESTS', 'FAILED', 'LONGEST GAP'], rows, 'no routes'),
+    renderTable(
+      [
+        routes.some(({ protocol }) => protocol) ? 'ROUTE OR PORT' : 'ROUTE',
+        'RESULT',
+        'BASELINE',
+        'REQUESTS',
+        'FAILED',
+        'LONGEST GAP',
+      ],
+      rows,
+      'no routes',
+    ),
     unprobedLines(routes),
     section(
       `These kept serving on ${node}. Without it they fail, and so does any route that uses them:`,
@@ -104,7 +117,8 @@ function verdictLine(node: string, { routes, interruption }: DrillReport, verdic
   }
 }
 
-function routesAndPorts(targets: DrillPlan['routes']): string {
+/** Counts the targets of a drill, such as `1 route and 4 ports`. */
+export function routesAndPorts(targets: readonly { readonly protocol?: string | undefined }[]): string {
   const ports = targets.filter(({ protocol }) => protocol !== undefined).length
   const routes = counted(targets.length - ports, 'route')
   if (ports === 0) return routes

@@ -4,6 +4,7 @@ import { createServer, type Socket } from 'node:net'
 import t, { type Test } from 'tap'
 import { portTargetsOf, probePort } from '../../../../agent/features/reboot/drill/ports.ts'
 import { Probes } from '../../../../agent/features/reboot/drill/probes.ts'
+import { planLines } from '../../../../agent/features/reboot/drill/text.ts'
 
 const PORT = {
   name: 'port',
@@ -53,4 +54,24 @@ t.test('a port that stops answering after the baseline is down', async (t) => {
   await probes.takeBaseline(over.signal)
   await probes.run(over.signal)
   t.ok(probes.active[0].tally.isDown)
+})
+
+t.test('the plan names each port with its address', async (t) => {
+  const routes = [
+    { name: 'http://git/', whyNotProbed: null },
+    { name: '192.0.2.53:53/udp', protocol: 'udp', whyNotProbed: null },
+  ]
+  const plan = {
+    node: 'n1',
+    from: 'n2',
+    address: '192.0.2.50',
+    leases: [],
+    moving: [],
+    dependents: [],
+    routes,
+  }
+  t.match(
+    planLines(plan, [], 40).join('\n'),
+    '1 route at 192.0.2.50\n  ports that n2 probes: 192.0.2.53:53/udp',
+  )
 })
