@@ -22,7 +22,12 @@ export function fateText(port: PortStanding): string {
   const { cause, addresses, owner, staysBehind } = port
   const forwarded = `forwarded from ${listed(addresses)}, which hides the client's address`
   if (cause === null) return forwarded
-  if (cause === 'own-address') return `at ${owner.placement.address}, the project's own address`
+  if (cause === 'own-address') {
+    const isOfTraefik = [80, 443].some((first) => overlaps(port, { protocol: 'tcp', first, last: first }))
+    return isOfTraefik
+      ? `at ${owner.placement.address} only on a host without Traefik, which takes 80 and 443 on all addresses`
+      : `at ${owner.placement.address}, the project's own address`
+  }
   if (addresses.length > 0) return `${forwarded}; ${reasonOf(port, cause)}`
   if (cause === 'no-address' && staysBehind)
     return `stays behind in a move without a floating address${mayHaveAddress(owner) ? ` or ${worded(owner, addressFlag(owner))}` : ''}`
