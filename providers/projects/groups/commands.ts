@@ -12,7 +12,7 @@ import type { DataDeletion } from '../schedule/commands.ts'
 import { removed, started } from '../schedule/commands.ts'
 import { begun, superseded } from '../schedule/deploy.ts'
 import { requireLentKept, requireNoBorrower } from '../schedule/lenders.ts'
-import { refused } from '../schedule/placement-change.ts'
+import { refused, withAddressOf } from '../schedule/placement-change.ts'
 import { isExpendable, isRegrouping, whyMayRunTwice } from '../schedule/regrouping.ts'
 import { requirePoolable } from '../schedule/standby/poolable.ts'
 import { contentOf, ROLLING, withRollout } from '../schedule/versions.ts'
@@ -134,7 +134,7 @@ export function rolledBackTogether(next: Project, cluster: Cluster): readonly Pr
       )
       requireLentKept(record, content.shape, cluster)
       requirePoolable(rolling)
-      return checked(rolling, cluster)
+      return checked(withAddressOf(own, rolling, cluster), cluster)
     }),
     cluster,
   )

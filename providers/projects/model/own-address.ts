@@ -4,7 +4,7 @@ import type { PortRange } from './ports/ranges.ts'
 import type { Project } from './project.ts'
 import { isRemoved, liveVersions } from './record.ts'
 import type { CopyReport } from './report.ts'
-import type { ServiceShape } from './version.ts'
+import type { ProjectShape, ServiceShape, Version } from './version.ts'
 
 /** Returns the address that the running version answers at. A deploy changes it only when the containers are updated. */
 export function addressInForce(record: Project): string | undefined {
@@ -15,13 +15,24 @@ export function addressInForce(record: Project): string | undefined {
   return liveVersions(record).at(-1)?.shape.services.length === 0 ? undefined : placement.address
 }
 
-/** Returns the record that has an address, or gets it when a rollout succeeds or fails. */
+/** Returns the record that has an address, or gets it when a rollout or a restore succeeds or fails. */
 export function recordWithAddress(address: string, records: Iterable<Project>): Project | undefined {
   return [...records].find((record) => {
     const { placement, rollout, probation } = record
     const all = [placement, rollout?.placementBefore, rollout?.placementAfter, probation?.placementBefore]
-    return !isRemoved(record) && all.some((each) => each?.address === address)
+    const restored = record.move?.backup || record.move?.undoes ? record.versions.at(-1) : undefined
+    const addresses = [...all.map((each) => each?.address), restored?.boundAddress, restored?.replacedAddress]
+    return !isRemoved(record) && addresses.includes(address)
   })
+}
+
+/** Returns the field `boundAddress` for a version of a project with this address. */
+export function bindingOf(
+  { services }: ProjectShape,
+  address: string | undefined,
+): Pick<Version, 'boundAddress'> {
+  const isBound = services.some(({ published }) => published?.some(({ boundTo }) => boundTo === address))
+  return address !== undefined && isBound ? { boundAddress: address } : {}
 }
 
 /** Returns the host that should have the address of a record; null if no host runs the project. @param reports by host */

@@ -143,5 +143,20 @@ export function withHostReplaced(project: Project, from: string, to: string): Pr
 export function withVersionBack(project: Project, version: number): Project {
   const { current, failed = [] } = project
   if (current === null || current === version) return project
-  return { ...project, current: version, failed: [...failed, current] }
+  return {
+    ...project,
+    current: version,
+    placement: placementBackAt(project, version),
+    failed: [...failed, current],
+  }
+}
+
+/** Returns the placement for an earlier version that becomes current again, with the address that later versions have replaced. */
+export function placementBackAt({ placement, versions, failed }: Project, version: number): Placement {
+  const address = versions.find(
+    ({ number, replacedAddress }) =>
+      number > version && replacedAddress !== undefined && !failed?.includes(number),
+  )?.replacedAddress
+  if (address === undefined) return placement
+  return address === null ? without(placement, 'address') : { ...placement, address }
 }

@@ -243,6 +243,10 @@ export interface Version {
   readonly cause: string
   /** The scheduler has created this version because the value of a secret had changed. */
   readonly isForSecrets?: true
+  /** The project's own address, if the version publishes ports on it. The version cannot run at another address. */
+  readonly boundAddress?: string
+  /** A rollback or a restore brings `boundAddress` back with this version. This is the address before that, or null for none. */
+  readonly replacedAddress?: string | null
 }
 
 /** Words the key of a data item for users. Only the key of an unnamed volume changes. */

@@ -2,6 +2,7 @@ import { wait } from '../../../runtime/wait.ts'
 import { NotYet } from '../model/errors.ts'
 import { addressInForce } from '../model/own-address.ts'
 import type { Project } from '../model/project.ts'
+import { versionOf } from '../model/record.ts'
 import type { RunnerCollaborators } from './collaborators.ts'
 import type { ProjectContainer } from './containers.ts'
 
@@ -20,6 +21,14 @@ export function whyAddressLacks({ project, with: { addresses } }: AddressedCopy)
   const address = addressInForce(project)
   const why = address === undefined ? null : addresses.whyAbsent(address)
   return why && `its address ${address} is missing: ${why}`
+}
+
+/** Says why the ports of a version lead nowhere, although its containers may run; null if they are not on a former address. */
+export function whyBoundElsewhere(project: Project, version: number | null): string | null {
+  const bound = versionOf(project, version)?.boundAddress
+  return bound === undefined || bound === addressInForce(project)
+    ? null
+    : `it publishes ports on ${bound}, which is no longer its address`
 }
 
 /**

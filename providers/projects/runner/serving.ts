@@ -2,7 +2,7 @@
 import type { Container } from '../../docker/engine/container.ts'
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
 import { liveVersions } from '../model/record.ts'
-import { whyAddressLacks } from './address-wait.ts'
+import { whyAddressLacks, whyBoundElsewhere } from './address-wait.ts'
 import type { CopyContext } from './copy-context.ts'
 
 /** A container of the copy. */
@@ -29,7 +29,8 @@ export async function whyNotServing(
   signal: AbortSignal,
 ): Promise<string | null> {
   const lack = lackIn(context, known, isReady)
-  if (lack === null) return whyAddressLacks(context)
+  if (lack === null)
+    return whyBoundElsewhere(context.project, context.assignment?.version ?? null) ?? whyAddressLacks(context)
   if (!isReady || context.assignment?.version === null) return interruption ?? lack
   // Events are read with a delay, so just after a start they may contradict a report that is right.
   const listed = await context.containers.list(signal)

@@ -2,8 +2,9 @@ import { type Action, type Activity, conflictOf, operationText } from '../model/
 import { ProjectError } from '../model/errors.ts'
 import { isSplit, projectOf } from '../model/groups.ts'
 import { type ModeKind, modeOf } from '../model/mode.ts'
+import { bindingOf } from '../model/own-address.ts'
 import type { Move, Placement, Project, Rollout } from '../model/project.ts'
-import { copiesOf, isRemoved, liveVersions, withHostReplaced, without } from '../model/record.ts'
+import { copiesOf, isRemoved, liveVersions, versionOf, withHostReplaced, without } from '../model/record.ts'
 import { type Cluster, nodeOf, statusOf } from './cluster.ts'
 import { isKeptOffByCordon, whyDown, whyNot, whyUnfit } from './eligibility.ts'
 import { whyNoMemory } from './memory.ts'
@@ -70,7 +71,8 @@ export function requireNoStrayCopy({ name, assignments }: Project, cluster: Clus
 }
 
 /**
- * Applies a placement immediately. The placement stays even if a rollout in progress fails.
+ * Applies a placement immediately. The placement stays even if a rollout in progress fails, except that the old version gets
+ * back an address on which it publishes ports.
  * @throws ProjectError `PRJ_REFUSED`, `PRJ_BUSY`
  */
 export function placed(project: Project, placement: Placement, cluster: Cluster): Project {
@@ -80,7 +82,20 @@ export function placed(project: Project, placement: Placement, cluster: Cluster)
       'PRJ_BUSY',
       `version ${rollout.to} of "${project.name}" changes its data or copies; wait for it`,
     )
-  const next = { ...project, rollout: rollout && without(rollout, 'placementBefore') }
+  const address = versionOf(project, project.current)?.boundAddress
+  const before = address !== undefined &&
+    address !== placement.address &&
+    placement.copies.max === 1 && { placementBefore: { ...placement, address } }
+  const versions = project.versions.map((each) =>
+    each.number === (rollout?.to ?? project.current)
+      ? { ...each, ...bindingOf(each.shape, placement.address) }
+      : each,
+  )
+  const next = {
+    ...project,
+    versions,
+    rollout: rollout && { ...without(rollout, 'placementBefore'), ...before },
+  }
   return checked(withPlacement(next, placement, cluster), cluster)
 }
 

@@ -18,6 +18,7 @@ import {
   DEFAULT_PLACEMENT,
   refused,
   requireKnownHosts,
+  withAddressOf,
   withPlacement,
 } from './placement-change.ts'
 import { abortRollout } from './rollout.ts'
@@ -147,7 +148,8 @@ export function rolledBack(
     secrets: presentSecrets(version, cluster),
   }
   const cause = `rollback to ${version.number}`
-  const next = withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster)
+  const rolling = withRollout(superseded(project, by, cluster), { ...content, by, cause }, ROLLING, cluster)
+  const next = withAddressOf(version, rolling, cluster)
   requirePoolable(next)
   return checked({ ...next, rollout: next.rollout && { ...next.rollout, isRollback: true } }, cluster)
 }

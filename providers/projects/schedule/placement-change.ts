@@ -1,12 +1,14 @@
 import { isDeepStrictEqual } from 'node:util'
 import { abridged } from '../../../runtime/text.ts'
 import { ProjectError } from '../model/errors.ts'
-import { dataOfGroup } from '../model/groups.ts'
+import { addressOf, dataOfGroup } from '../model/groups.ts'
 import { modeOf } from '../model/mode.ts'
+import { recordWithAddress } from '../model/own-address.ts'
 import type { Placement, Project } from '../model/project.ts'
-import { liveVersions, namedHosts } from '../model/record.ts'
+import { copiesOf, liveVersions, namedHosts } from '../model/record.ts'
+import type { Version } from '../model/version.ts'
 import { type Cluster, type Node, nodeOf } from './cluster.ts'
-import { isAmong, whyDown, whyNot } from './eligibility.ts'
+import { isAmong, whyDown, whyNoAddress, whyNot } from './eligibility.ts'
 import { homedAt, splitAdvice } from './homes.ts'
 
 const REASONS_SHOWN = 4
@@ -132,4 +134,53 @@ export function isEveryHostEligible(project: Project, cluster: Cluster): boolean
 
 function allowedNodes({ placement: { on } }: Project, cluster: Cluster): readonly Node[] {
   return cluster.nodes.filter((node) => isAmong(on, node) && (on.kind === 'nodes' || node.platform !== null))
+}
+
+/** Returns why a record cannot have an address on these hosts, as a sentence; null if it can. */
+export function whyAddressCannotReturn(
+  project: Project,
+  address: string,
+  hosts: readonly string[],
+  cluster: Cluster,
+): string | null {
+  const other = recordWithAddress(
+    address,
+    cluster.projects.filter(({ name }) => name !== project.name),
+  )
+  if (other !== undefined) return `"${addressOf(other)}" has that address now`
+  if (project.placement.copies.max > 1) return 'several copies cannot have one address'
+  const placement = { ...project.placement, address }
+  return hosts.flatMap((host) => whyNoAddress({ placement }, host, cluster) ?? [])[0] ?? null
+}
+
+/** Returns the refusal of a rollback whose address cannot come back. */
+export function refusedForAddress(address: string, why: string): ProjectError {
+  return refused(
+    `that version publishes ports on ${address}, but ${why}`,
+    'deploy the files of that version with another address under `ports`',
+  )
+}
+
+/**
+ * Adds to a rollback that has just begun the address on which the earlier version publishes ports.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function withAddressOf(earlier: Version | undefined, project: Project, cluster: Cluster): Project {
+  const { rollout, placement, versions } = project
+  const address = earlier?.boundAddress
+  if (rollout === null || address === undefined || address === placement.address) return project
+  const why = whyAddressCannotReturn(
+    project,
+    address,
+    copiesOf(project).map(({ node }) => node),
+    cluster,
+  )
+  if (why !== null) throw refusedForAddress(address, why)
+  const change = { boundAddress: address, replacedAddress: placement.address ?? null }
+  return {
+    ...project,
+    versions: versions.map((each) => (each.number === rollout.to ? { ...each, ...change } : each)),
+    placement: { ...placement, address },
+    rollout: { ...rollout, placementBefore: placement },
+  }
 }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { mayBegin } from '../model/conflicts.ts'
 import { groupsOf, nextVersionOf, projectOf } from '../model/groups.ts'
+import { bindingOf } from '../model/own-address.ts'
 import { withPortClaims } from '../model/ports/claims.ts'
 import type { Project, Rollout, Strategy } from '../model/project.ts'
 import { versionOf, without, withVersion } from '../model/record.ts'
@@ -34,7 +35,12 @@ export function withRollout(
     reason: null,
     ...(wasStopped && { wasStopped }),
   }
-  const version = { number, ...made, at: new Date(cluster.nowMs).toISOString() }
+  const version = {
+    number,
+    ...made,
+    ...bindingOf(made.shape, project.placement.address),
+    at: new Date(cluster.nowMs).toISOString(),
+  }
   return withPortClaims({ ...withVersion(project, version), wanted: 'running', rollout }, cluster.projects)
 }
 

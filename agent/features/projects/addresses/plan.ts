@@ -38,7 +38,14 @@ export function addressRemarks(
   const placement = next.rollout?.placementAfter ?? next.placement
   const { address } = placement
   const before = old?.placement.address
-  const refusals = before === undefined || before === address ? [] : stillBound(version.shape, before)
+  const isOfHost = (each: string): boolean =>
+    cluster.nodes.some(({ networks }) => networks?.some((network) => network.startsWith(`${each}/`)))
+  const former = (old?.versions ?? [])
+    .flatMap(({ boundAddress }) => boundAddress ?? [])
+    .filter((each) => !isOfHost(each))
+  const refusals = [...new Set([before, ...former])].flatMap((each) =>
+    each === undefined || each === address ? [] : stillBound(version.shape, each),
+  )
   if (address === undefined || version.shape.services.length === 0) return { refusals, notes: [] }
   const other = recordWithAddress(
     address,
@@ -92,13 +99,13 @@ export function notesWithAddresses(
   return notes.filter(({ kind, subject = '' }) => kind !== 'bound-address' || !mobile.includes(subject))
 }
 
-function stillBound({ services }: ProjectShape, address: string): PlanRemarks['refusals'] {
+function stillBound({ services, split }: ProjectShape, address: string): PlanRemarks['refusals'] {
   return services
     .filter(({ published }) => published?.some(({ boundTo }) => boundTo === address))
     .map(({ name }) => ({
       where: null,
       message: `"${name}" publishes a port on ${address}, which it would no longer have`,
-      remedy: 'change its `ports` too',
+      remedy: `change its \`ports\`, or deploy with --address ${split ? `${name}=` : ''}${address}`,
     }))
 }
 

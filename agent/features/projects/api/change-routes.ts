@@ -114,8 +114,12 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
               deployModule().rolledBack(project, { to: body.to, by: authorOf(reply.request) }, cluster),
               cluster,
             )
+      const { requireFreeAddresses, withAddressesNamed } = await import('../addresses/rollback.ts')
+      await refresh(context, leaderCall(reply))
+      const planned = rolledBack(projectAt(context, nameIn(reply.request)), context.clusterOf())
+      await requireFreeAddresses(context, planned, clientSignal(reply))
       return (project, cluster) =>
-        rolledBack(project, cluster).map((next) =>
+        withAddressesNamed(rolledBack(project, cluster)).map((next) =>
           followingModule().heldAt(
             requireRunnable(context, projectAt(context, next.name), next),
             next.follows && context.sources.get(next.follows.source)?.revisions.at(-1),

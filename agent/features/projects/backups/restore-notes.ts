@@ -8,6 +8,7 @@ import type { BackupPolicy, TargetAccess } from '../../../../providers/projects/
 import { areOverlapping, itemText } from '../../../../providers/projects/model/data-keys.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { bindingOf } from '../../../../providers/projects/model/own-address.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Move, Project } from '../../../../providers/projects/model/project.ts'
 import { versionOf, without } from '../../../../providers/projects/model/record.ts'
@@ -65,7 +66,9 @@ function notesOfRecord(
 ): readonly string[] {
   const { name } = project
   const { from, to, kind, backup } = project.move as Required<Move>
-  const { shape, restoredSecrets = {} } = versionOf(project, backup.version) as Version
+  const { shape, restoredSecrets = {}, boundAddress } = versionOf(project, backup.version) as Version
+  const address = boundAddress ?? project.placement.address
+  const needed = bindingOf(shape, manifest.placement.address).boundAddress
   const isInPlace = kind === undefined && shape.isolation === undefined
   const saved = manifest.items.filter(({ isExcluded }) => !isExcluded)
   const present = old === null ? undefined : versionOf(old, old.current)
@@ -132,8 +135,18 @@ function notesOfRecord(
       !isDeepStrictEqual(without(project.placement, 'address'), without(manifest.placement, 'address')) &&
       'Its former --on does not fit, and is dropped.',
     old === null &&
-      project.placement.address !== manifest.placement.address &&
+      address !== manifest.placement.address &&
       `It does not get the address ${manifest.placement.address}; \`deploy --address\` gives it one.${shape.isolation ? '' : ' No port is forwarded until you deploy with --forward.'}`,
+    old === null &&
+      address !== undefined &&
+      `It gets the address ${address}, which it had at the time of the backup.`,
+    old !== null &&
+      address !== old.placement.address &&
+      `Its address changes from ${old.placement.address ?? 'none'} to ${address}, on which the backup publishes ports.`,
+    shape.isolation === undefined &&
+      needed !== undefined &&
+      needed !== address &&
+      `The data are restored, but the project cannot start until you deploy files without ${needed} under \`ports\`.`,
     policy !== null &&
       `The restore schedules no backups. A deploy of a file with "backup" does, and so does \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]

@@ -15,6 +15,7 @@ import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import type { BackupPolicy } from '../../../../providers/projects/model/backups/policy.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import { bindingOf, recordWithAddress } from '../../../../providers/projects/model/own-address.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { PROJECT_NAME } from '../../../../providers/projects/model/project.ts'
 import { without } from '../../../../providers/projects/model/record.ts'
@@ -73,11 +74,7 @@ export async function restoreBackup(
     sources.map((each) => (order.as === undefined ? poolHostsFor(context, each, signal) : [])),
   )
   const addressUses = await Promise.all(
-    sources.map(async (each) =>
-      order.as === undefined && !store.projects.values.has(each.name)
-        ? inquireAddress(context, each.manifest.placement.address, signal)
-        : null,
-    ),
+    sources.map(async (each) => order.as === undefined && isAddressInUse(context, each, signal)),
   )
   const [formerData, resticHosts] = await Promise.all([
     formerDataOf(context, newName, signal),
@@ -136,7 +133,7 @@ export async function restoreBackup(
         saved: source.manifest,
         on: source.isOfOtherGroup && !isolation ? undefined : order.on,
         poolHosts: poolHosts[at] ?? [],
-        isAddressInUse: addressUses[at] !== null,
+        isAddressInUse: addressUses[at] === true,
         backup: {
           ...backupOf(source, name),
           ...(replaces && { replaces }),
@@ -242,6 +239,22 @@ async function manifestOf(
 ): Promise<BackupManifest> {
   const access = repositoryAccessOf(context.store, name, { ...target, address }, newPassword)
   return (await askRepository<BackupManifest>(context, { kind: 'manifest', access, snapshot }, signal)).result
+}
+
+/** As `RestoreCommand.isAddressInUse`. An existing record needs the saved address only if the backup publishes ports on it. */
+async function isAddressInUse(
+  context: BackupsContext,
+  { name, manifest: { placement, version } }: RestoreSource,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const records = context.store.projects.values
+  if (records.has(name)) {
+    const { boundAddress } = bindingOf(version.shape, placement.address)
+    if (boundAddress === undefined) return false
+    const owner = recordWithAddress(boundAddress, records.values())
+    if (owner !== undefined) return owner.name !== name
+  }
+  return (await inquireAddress(context, placement.address, signal)) !== null
 }
 
 /** As `RestoreCommand.poolHosts`. */

@@ -3,8 +3,9 @@ import { hostsOfSeparated } from '../../data/account/sharing.ts'
 import type { StoredBackup } from '../../model/backups/tags.ts'
 import { itemText } from '../../model/data-keys.ts'
 import { ProjectError } from '../../model/errors.ts'
+import { projectOf } from '../../model/groups.ts'
 import { modeOf } from '../../model/mode.ts'
-import { recordWithAddress } from '../../model/own-address.ts'
+import { bindingOf, recordWithAddress } from '../../model/own-address.ts'
 import { withExclusions } from '../../model/pool-contents.ts'
 import { isPooled, poolName } from '../../model/pooled.ts'
 import { withPresentClaims } from '../../model/ports/claims.ts'
@@ -17,7 +18,12 @@ import { requireAllowed } from '../../schedule/checks.ts'
 import { type Cluster, isLost, nodeOf, statusOf } from '../../schedule/cluster.ts'
 import { begun } from '../../schedule/deploy.ts'
 import { isAmong, ranked, whyDown, whyNoAddress, whyNot, whyUnfit } from '../../schedule/eligibility.ts'
-import { DEFAULT_PLACEMENT, refused, whyNoHost } from '../../schedule/placement-change.ts'
+import {
+  DEFAULT_PLACEMENT,
+  refused,
+  whyAddressCannotReturn,
+  whyNoHost,
+} from '../../schedule/placement-change.ts'
 import { endAbortedRollout, INTERRUPTED } from '../../schedule/rollout.ts'
 import { NEW_STANDBY } from '../../schedule/standby/wish.ts'
 import { isSameContent, type VersionContent } from '../../schedule/versions.ts'
@@ -42,7 +48,7 @@ export interface RestoreCommand {
   /** The number that a new version gets in all groups of a split project. */
   readonly number?: number
   readonly on?: string | undefined
-  /** A host, another device or `lb.address` has the saved address by now. */
+  /** A host, another device, another group or `lb.address` has the saved address by now. */
   readonly isAddressInUse?: boolean
   /** These hosts are chosen last, unless the project is there already. */
   readonly avoids: readonly string[]
@@ -88,7 +94,12 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
     isSameContent(version, content) && isDeepStrictEqual(version.restoredSecrets, content.restoredSecrets)
   // All copies have one version, and the data of the others must not meet an older one. The restored copy catches up instead.
   const isKept = current !== undefined && (modeOf(base).hasDataPerCopy || isSame(current))
-  const next = isKept ? base : withVersion(withPresentClaims(base), withImagesFrom(to, made))
+  const next = isKept
+    ? base
+    : withVersion(
+        withPresentClaims(base),
+        withImagesFrom(to, { ...made, ...addressFields(base, to, command, cluster) }),
+      )
   const getsPool =
     saved.standby !== null &&
     base.current === null &&
@@ -111,6 +122,31 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
     standby: { ...NEW_STANDBY, ...saved.standby, pool: poolName(base.name, `${id}p`), epochs: [] },
   }
   return assign({ ...next, ...standby, move }, cluster)
+}
+
+/**
+ * Brings back the saved address if the version publishes ports on it. If that is impossible, a project that does not run still gets
+ * its data, for a deploy with other ports.
+ */
+function addressFields(
+  project: Project,
+  host: string,
+  { content: { shape }, saved, isAddressInUse }: RestoreCommand,
+  cluster: Cluster,
+): Pick<Version, 'boundAddress' | 'replacedAddress'> {
+  const { address } = project.placement
+  const { boundAddress } = bindingOf(shape, saved.placement.address)
+  if (shape.isolation || boundAddress === undefined || boundAddress === address)
+    return bindingOf(shape, address)
+  const why =
+    whyAddressCannotReturn(project, boundAddress, [host], cluster) ??
+    (isAddressInUse ? 'that address is in use' : null)
+  if (why === null) return { boundAddress, replacedAddress: address ?? null }
+  if (project.current === null || project.wanted === 'stopped') return {}
+  throw refused(
+    `the backup publishes ports on ${boundAddress}, but ${why}`,
+    `run \`constellation projects stop ${projectOf(project)}\`, restore again, and then deploy files without ${boundAddress} under \`ports\``,
+  )
 }
 
 /** A restore on another host brings only the backup, so a later deploy would begin without the data that it lacks. */

@@ -6,7 +6,7 @@
 import { groupsOf, projectOf } from '../../model/groups.ts'
 import { type PooledProject, rollbackEpochOf, withStandby } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
-import { versionOf, without } from '../../model/record.ts'
+import { placementBackAt, versionOf, without } from '../../model/record.ts'
 import { snapshotsIn } from '../../model/snapshots.ts'
 import type { Cluster } from '../cluster.ts'
 import { abortRollout } from '../rollout.ts'
@@ -49,6 +49,7 @@ export function withVersionOfData(project: Project, version: number, nowMs: numb
   const next = {
     ...project,
     current: version,
+    placement: placementBackAt(project, version),
     failed: [...new Set([...failed, ...later])].filter((number) => number !== version),
   }
   if (rollout === null) return next

@@ -1,5 +1,7 @@
 import t from 'tap'
+import { recordWithAddress } from '../../../../providers/projects/model/own-address.ts'
 import type { Move } from '../../../../providers/projects/model/project.ts'
+import { withVersionBack } from '../../../../providers/projects/model/record.ts'
 import { removed, started, stopped } from '../../../../providers/projects/schedule/commands.ts'
 import type { Deploy } from '../../../../providers/projects/schedule/deploy.ts'
 import { moved } from '../../../../providers/projects/schedule/move-command.ts'
@@ -177,4 +179,28 @@ t.test('a project can be removed in each step', async (t) => {
     t.throws(() => model.restore(backup, SAVED), /is being removed/)
     t.same([model.pass(10).project, model.running, model.host('n1').data], [null, [], 0])
   }
+})
+
+t.test('the address on which a backup publishes ports comes and goes with its version', async (t) => {
+  const [FORMER, PRESENT] = ['192.0.2.53', '192.0.2.54']
+  const deploy = (model: Model, address: string): Model => {
+    const files = content(address, { data: [VOLUME] })
+    const published = [{ protocol: 'tcp', first: 53, last: 53, target: 53, boundTo: address }]
+    const services = files.shape.services.map((each) => ({ ...each, published }))
+    return model
+      .deploy({ ...files, shape: { ...files.shape, services } }, { placement: { address } })
+      .pass(90)
+  }
+  const model = new Model()
+  for (const host of model.hosts) host.meta = { ...host.meta, nets: '192.0.2.2/24' }
+  const backup = backupOf(deploy(model, FORMER).record)
+  deploy(model, PRESENT).restore(backup, SAVED)
+  t.equal(model.record.placement.address, PRESENT)
+  t.ok(recordWithAddress(FORMER, [model.record]), 'it is reserved')
+  t.same([end(model), model.record.placement.address], ['done n1:3:7', FORMER])
+  t.equal(withVersionBack(model.record, 2).placement.address, PRESENT)
+  const taken = { ...backup, isAddressInUse: true }
+  t.throws(() => deploy(model, PRESENT).restore(taken, 8), /that address is in use/)
+  t.equal(end(model.command(stopped).restore(taken, 8)), 'done')
+  t.same([end(deploy(model, PRESENT)), model.record.placement.address], ['done n1:6:8', PRESENT])
 })

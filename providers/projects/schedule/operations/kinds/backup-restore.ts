@@ -2,7 +2,7 @@ import { withSharingNoted } from '../../../data/account/sharing.ts'
 import { includesOf } from '../../../model/pool-contents.ts'
 import { isPooled, withoutStandby } from '../../../model/pooled.ts'
 import type { Assignment, Home, Move, Project, RestoredBackup } from '../../../model/project.ts'
-import { withHostReplaced, without } from '../../../model/record.ts'
+import { versionOf, withHostReplaced, without } from '../../../model/record.ts'
 import type { MoveReport } from '../../../model/report.ts'
 import { abortedRestoreText } from '../../../model/wording.ts'
 import { type Cluster, isLost } from '../../cluster.ts'
@@ -72,9 +72,11 @@ function switchedToBackup(project: Project, move: Move, report: MoveReport, clus
   const { id, from, to } = move
   const backup = backupOf(move)
   const { standby, current } = project
+  const address = versionOf(project, backup.version)?.boundAddress
   const restored: Project = {
     ...without(project, 'setbacks'),
     current: backup.version,
+    ...(address !== undefined && { placement: { ...project.placement, address } }),
     move: { ...move, step: 'starting', sinceMs: cluster.nowMs },
     // A host that has failed for lack of an image can now get it from the target.
     assignments: project.assignments.map((each) => ({ ...each, generation: 0 })),

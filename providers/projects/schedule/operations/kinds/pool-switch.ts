@@ -13,6 +13,7 @@ import {
 import type { Move, Project, Rollout } from '../../../model/project.ts'
 import {
   newAssignment,
+  placementBackAt,
   versionOf,
   withAssignment,
   withHostReplaced,
@@ -133,14 +134,18 @@ export function withPoolMoveAborted(
 function versionOfSnapshot(
   project: PooledProject,
   snapshot: string,
-): Pick<Project, 'current' | 'failed'> | null {
+): Pick<Project, 'current' | 'failed' | 'placement'> | null {
   const { standby, current, rollout, failed = [] } = project
   const epoch = snapshotsIn([snapshot])[0]?.epoch || epochOf(project)
   const missed = standby.epochs.flatMap(({ number, versions }) => (number > epoch && versions) || [])
   const version = versionOf(project, missed[0]?.replaced ?? null)
   if (version === undefined || rollout !== null || missed.at(-1)?.restored !== current) return null
   const all = new Set([...failed, ...missed.map(({ restored }) => restored)])
-  return { current: version.number, failed: [...all].filter((number) => number !== version.number) }
+  return {
+    current: version.number,
+    placement: placementBackAt(project, version.number),
+    failed: [...all].filter((number) => number !== version.number),
+  }
 }
 
 /**

@@ -6,6 +6,7 @@ import { withRoutesTried } from '../../../../../agent/features/projects/cli/watc
 import { projectForecast } from '../../../../../agent/features/projects/forecast/forecast.ts'
 import { addressHostOf, addressInForce } from '../../../../../providers/projects/model/own-address.ts'
 import { forwardedPorts } from '../../../../../providers/projects/model/ports/fates.ts'
+import { whyBoundElsewhere } from '../../../../../providers/projects/runner/address-wait.ts'
 import { whyUnfitStandby } from '../../../../../providers/projects/schedule/fitness.ts'
 import { host } from '../api/fixtures.ts'
 import { requestOf, WEB, WITH_DB, withKey } from '../api/server.ts'
@@ -200,6 +201,10 @@ t.test('a DNS filter is told how to run beside Traefik and a resolver', async (t
   const filter = 'services: { web: { image: pihole, ports: ["53:53", "53:53/udp", "80:80", "443:443"] } }'
   const first = await plan(filter, at())
   t.match(said(first, 'address-resolver'), `${ADDRESS}:53:53/udp`)
+  t.same(
+    first.ports.filter(({ text }) => /without Traefik/.test(text)).map(({ port }) => port),
+    ['80/tcp', '443/tcp'],
+  )
   t.match(said(first, 'traefik-port'), /--domain NAME=web --unpublish/)
   const advised = await plan(filter.replaceAll('"53:', `"${ADDRESS}:53:`), {
     ...at(),
@@ -228,4 +233,39 @@ t.test('a change is not done while the address is missing', async (t) => {
   t.equal((await verdict()).result, 'done')
   world.observation.ofCopy = () => ({ state: 'down', cause: 'its address is missing' })
   t.same(await verdict(), { result: 'failed', text: 'it runs, but its address is missing' })
+})
+
+const dns = (address: string): string =>
+  `services: { dns: { image: bind, ports: ["${address}:53:53"], volumes: [db:/data] } }\nvolumes: { db: }`
+
+t.test('a failed update leaves the address on which the old version publishes ports', async (t) => {
+  const { deploy, put, record } = await site(t)
+  await deploy(dns(ADDRESS), at())
+  await deploy(dns(OTHER), at(OTHER), / 2$/)
+  t.same([record().current, addressInForce(record())], [1, ADDRESS])
+  await put(requestOf(dns(OTHER), at(OTHER)))
+  await deploy(dns(OTHER), at(OTHER, on('n1')), / 3$/)
+  t.same([record().current, addressInForce(record())], [1, ADDRESS], 'also if it was placed meanwhile')
+  t.equal(whyBoundElsewhere(record(), 1), null)
+  t.match(whyBoundElsewhere({ ...record(), ...at(OTHER) }, 1), 'no longer its address')
+})
+
+t.test('a rollback brings back the address on which its version publishes ports', async (t) => {
+  const { deploy, plan, root, settle, change, record, world } = await site(t)
+  const rollBack = async () => (await root('POST /api/v1/projects/shop/rollback', {})).body
+  await deploy(dns(ADDRESS), at())
+  await deploy(dns(OTHER), at(OTHER))
+  await change({ probation: undefined })
+  world.addressUses[ADDRESS] = 'is in use'
+  t.match(await rollBack(), `${ADDRESS}, but that address is in use`)
+  t.equal(record().rollout, null)
+  delete world.addressUses[ADDRESS]
+  t.match(await rollBack(), `rollback to 1 and to its address ${ADDRESS}`)
+  await settle(/ 3$/)
+  t.same([record().current, addressInForce(record())], [2, OTHER])
+  await rollBack()
+  await settle()
+  t.same([record().current, addressInForce(record())], [4, ADDRESS])
+  t.match(refused(await plan(dns(OTHER))), `--address ${OTHER}`)
+  t.equal(refused(await plan(dns(OTHER), at(OTHER))), '')
 })

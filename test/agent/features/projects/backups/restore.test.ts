@@ -163,7 +163,24 @@ t.test('a restore leaves an address that is in use, and forwards no port in its 
   const plan = () => restore('shop', { by, dryRun: true }, {})
   const fieldsOf = ({ project }) => [project.placement.address, project.forward]
   t.strictSame(fieldsOf(await plan()), [address, undefined])
+  t.match((await plan()).notes.join(), `It gets the address ${address}`)
   world.addressUses[address] = 'is in lb.address'
   t.strictSame(fieldsOf(await plan()), [undefined, ['none']])
   t.match((await plan()).notes.join(), /not get the address 192.0.2.53.*--forward/)
+})
+
+t.test('the preview says what becomes of a former address on which the backup publishes ports', async (t) => {
+  const { restore, run, backUp, change, world } = await clusterWithTargets(t)
+  world.nodes = world.nodes.map((node) => ({ ...node, networks: ['192.0.2.1/24'] }))
+  const runAt = (address: string) =>
+    run(requestOf(`${WEB}    ports: ["${address}:53:53"]\n`, { placement: { address } }))
+  const notes = async () => (await restore('shop', { by, from, dryRun: true }, {})).notes.join()
+  await runAt('192.0.2.53')
+  await backUp()
+  await runAt('192.0.2.54')
+  t.match(await notes(), 'changes from 192.0.2.54 to 192.0.2.53')
+  world.addressUses['192.0.2.53'] = 'is in use'
+  await t.rejects(notes(), /that address is in use/)
+  await change({ wanted: 'stopped' })
+  t.match(await notes(), 'cannot start until you deploy files without 192.0.2.53')
 })
