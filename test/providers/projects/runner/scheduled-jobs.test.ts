@@ -42,7 +42,7 @@ async function run(meanwhile: object = {}, fields: object = {}, require = async 
     ...begun('shop', null),
     current: 1,
     homes: [{ node: 'n1' }],
-    versions: [{ number: 1, shape: {} }],
+    versions: [{ number: 1, shape: { services: [] } }],
     assignments: [{ node: 'n1', version: 1, isGuarded: false }],
     ...fields,
   }

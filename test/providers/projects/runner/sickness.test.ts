@@ -211,7 +211,7 @@ t.test('a start stays open after its timeout, but not after a refusal', async (t
   for (const code of ['DKR_TIMEOUT', 'DKR_REFUSED'] as const) {
     const answer = Promise.withResolvers()
     const context = new CopyContext(
-      { folders: {}, saved: { now: { project: { name: 'shop' } } } },
+      { folders: {}, saved: { now: { project: { name: 'shop', placement: {}, versions: [] } } } },
       {
         engine: { start: () => answer.promise },
         clusterNetworks: { peek: () => null },
