@@ -140,6 +140,7 @@ function joinedData(items: ProjectDetail['data']): ProjectDetail['data'] {
     same.reduce((a, b) => ({
       key: a.key,
       scope: a.scope,
+      ...((a.isIncluded || b.isIncluded) && { isIncluded: true }),
       ...(a.isUnshipped && { isUnshipped: true }),
       services: [...new Set([...a.services, ...b.services])],
       places: [...a.places, ...b.places],
