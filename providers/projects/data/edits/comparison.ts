@@ -2,10 +2,10 @@
 
 import { hash } from 'node:crypto'
 import { type FileState, NOT_EDITABLE, stateOf } from '../../../restic/file-edits.ts'
+import type { OfferedFolder } from '../../model/offered-folder.ts'
 import { without } from '../../model/record.ts'
 import type { DeployedFile, DeployedFolder } from '../../model/version.ts'
 import { WRITABLE_BOUNDS } from '../../spec/bounds.ts'
-import type { OfferedFolder } from '../../spec/collecting/writable.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 
 /**

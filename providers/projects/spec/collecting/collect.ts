@@ -3,6 +3,7 @@ import { relative, resolve } from '../../../../runtime/slash-path.ts'
 import { ComposeError } from '../../../compose/errors.ts'
 import { isOwnLink } from '../../../restic/name-changes.ts'
 import { selects } from '../../model/data-keys.ts'
+import type { OfferedFolder } from '../../model/offered-folder.ts'
 import type { BundleFiles } from '../../model/packing.ts'
 import { excessOf, SHIP_LESS } from '../bounds.ts'
 import { type Environment, offered } from '../environment.ts'
@@ -16,7 +17,7 @@ import { discover } from './discover.ts'
 import { OWN_DISK, type ProjectDisk, refusal } from './disk.ts'
 import { FileGatherer, holdsFiles } from './gathering.ts'
 import { isExcess, isTooLarge, LargeFolders } from './large-folders.ts'
-import { type OfferedFolder, offeredFolders } from './writable.ts'
+import { offeredFolders } from './writable.ts'
 
 /** What the caller says besides the path. */
 export interface CollectOptions {

@@ -6,25 +6,11 @@ import { compareText } from '../../../../runtime/text.ts'
 import { identityOf } from '../../../restic/file-edits.ts'
 import { isNamedForConfiguration } from '../../model/data-keys.ts'
 import { ProjectError } from '../../model/errors.ts'
+import type { OfferedFolder } from '../../model/offered-folder.ts'
 import { isPlainPath, kib, WRITABLE_BOUNDS } from '../bounds.ts'
 import type { Volume } from '../volumes.ts'
 import type { DiskEntry, ProjectDisk } from './disk.ts'
 import { holdsFiles, PLACEHOLDERS } from './gathering.ts'
-
-/** A writable folder with files on the caller's side. */
-export interface OfferedFolder {
-  /** Of its data item. */
-  readonly key: string
-  readonly files: readonly { readonly path: string; readonly base64: string; readonly mode: number }[]
-  /** The paths of links, logs and folders of data within it. They count neither as files nor as deleted. */
-  readonly skipped: readonly string[]
-  /** Its name or its target says that it holds configuration. */
-  readonly isConfiguration?: boolean
-  /** As `identityOf`; absent for a folder of a source. */
-  readonly identity?: string
-  /** Why its files were not read. */
-  readonly unreadBecause?: string
-}
 
 interface Listing {
   readonly files: (DiskEntry & { readonly path: string })[]

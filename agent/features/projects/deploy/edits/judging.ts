@@ -8,8 +8,8 @@ import {
   type Verdict,
 } from '../../../../../providers/projects/data/edits/comparison.ts'
 import { splitKey } from '../../../../../providers/projects/model/data-keys.ts'
+import type { OfferedFolder } from '../../../../../providers/projects/model/offered-folder.ts'
 import type { DeployedFolder } from '../../../../../providers/projects/model/version.ts'
-import type { OfferedFolder } from '../../../../../providers/projects/spec/collecting/writable.ts'
 import { pathBelow, tidy } from '../../../../../providers/projects/spec/mounts.ts'
 import { type FileState, type FolderState, stateOf } from '../../../../../providers/restic/file-edits.ts'
 import type { DeployRequest } from '../../api/deploy/answers.ts'
