@@ -9,7 +9,7 @@ import { loadConfig, withOptions } from '../../tables.ts'
 
 const LEASE = { name: 'lb_leader', holder: 'n1', fencingToken: 1, session: 's', heldBySelf: true }
 
-/** The fitness, and the problem or hindrance, of a node whose proxy answers. */
+/** The fitness, the problem and any hindrance of a node whose proxy answers. */
 async function verdict(
   t: Test,
   providers: object,
@@ -43,7 +43,7 @@ async function verdict(
   )
   await balancer.start()
   await balancer.stop()
-  return [meta.lb, balancer.describe(LEASE).problem ?? meta.routes ?? undefined]
+  return [meta.lb, balancer.describe(LEASE).problem, ...(meta.routes ? [meta.routes] : [])]
 }
 
 t.test('a node to which DNS cannot lead is no fit load balancer', async (t) => {
@@ -58,5 +58,5 @@ t.test('a node to which DNS cannot lead is no fit load balancer', async (t) => {
 })
 
 t.test('a firewall that blocks forwarded ports makes a node the second choice', async (t) => {
-  t.strictSame(await verdict(t, {}, [], true), ['up', 'partly'])
+  t.strictSame(await verdict(t, {}, [], true), ['up', undefined, 'partly'])
 })
