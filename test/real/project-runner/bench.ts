@@ -363,6 +363,7 @@ export class Bench {
         release: () => void this.steps.push('release'),
         onChange: (listener) => this.#fenceListeners.add(listener),
       },
+      addresses: { whyAbsent: () => null, obstacleTo: () => null },
       isServedElsewhere: () => this.isServedElsewhere,
       dependencyFacts: () => this.dependencyFacts,
       isSuperseded: () => false,
