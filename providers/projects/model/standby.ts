@@ -47,6 +47,17 @@ export interface DataEpoch {
   readonly versions?: { readonly replaced: number; readonly restored: number }
 }
 
+/**
+ * What the cluster knows about the writes of a project with `--confirm-writes`.
+ * - `confirming`: the standby has every write that was acknowledged. Only this state allows an automatic takeover.
+ * - `alone`: the holder may acknowledge writes that the standby lacks.
+ * - `catching-up`: the holder holds answers again, and the standby may still lack earlier writes.
+ */
+export type WritesState = 'confirming' | 'alone' | 'catching-up'
+
+/** The state on the holder. `stalled`: answers wait, and neither the standby nor the cluster has released them. */
+export type LocalWritesState = WritesState | 'stalled'
+
 /** The part of a project's record that is about its standby. */
 export interface Standby {
   /** `PROJECT.GROUP.ID`. The only placement group of a project is called `main`. */
@@ -62,6 +73,8 @@ export interface Standby {
   readonly isChosen: boolean
   /** `declined`: as `armed`, but a takeover has failed, for example because the copy was too old. The project waits for its holder or for a user. */
   readonly state: 'unarmed' | 'armed' | 'declined'
+  /** Present with `--confirm-writes`. Only the holder writes `catching-up` and `confirming`. */
+  readonly writes?: WritesState
   /** The latest epochs, oldest first; empty while the data are not in the pool yet. */
   readonly epochs: readonly DataEpoch[]
   /** Snapshots up to this time name the versions of a removed project whose pool this project continues. Milliseconds since 1970. */
