@@ -15,6 +15,7 @@ import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zon
 import type { DnsResponse, EntranceStatus } from '../../providers/public-dns/keeper/requests.ts'
 import type { ServiceCopy } from '../../providers/reach/dialer.ts'
 import type { PortForwarder, ProjectPorts } from '../../providers/reach/forwarding/types.ts'
+import type { WriteConfirmer } from '../../providers/reach/gate/types.ts'
 import type { Copies } from '../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../providers/sources/records.ts'
 import type { TargetReport } from '../../providers/sources/source.ts'
@@ -251,6 +252,8 @@ interface ReachViews {
   portForwarder?: () => PortForwarder
   /** Whether only tunnels lead to an instance of this node, and none of them has an open connection. */
   isInstanceIdle?: (instance: string) => boolean
+  /** Releases the answers that the gate holds. Without it, the gate acknowledges no write. */
+  writeConfirmer?: WriteConfirmer
 }
 
 /** Set by `features/queries`. */

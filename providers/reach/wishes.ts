@@ -18,6 +18,9 @@ export interface ReachWishes {
   readonly mistakes: readonly string[]
 }
 
+/** Puts the plain HTTP routes of a container behind the gate (`gate/gate.ts`). Its value names the project that confirms the writes. */
+export const GATE_LABEL = 'constellation.project.confirm-writes'
+
 const UNITS: Readonly<Record<string, number>> = {
   '': 1,
   k: 1e3,

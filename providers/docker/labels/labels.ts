@@ -119,6 +119,7 @@ export const LABELS: Readonly<Record<string, Reader>> = {
   'project.inputs': nonEmpty,
   'project.part-of': nonEmpty,
   'project.by-host': nonEmpty,
+  'project.confirm-writes': nonEmpty,
   'domain-routers': list,
   'domain-middlewares': list,
   ...DNS_LABELS,
