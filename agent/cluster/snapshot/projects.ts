@@ -118,7 +118,10 @@ function broughtUpToDate(record: KeyRecord, present: readonly Project[]): KeyRec
     ...(autoUpdate && {
       autoUpdate: { ...autoUpdate, skipped: [...new Set([...autoUpdate.skipped, ...skipped])] },
     }),
-    ...(standby && { standby: { ...standby, inheritedUntilMs: Date.now() } }),
+    // The holder may have acknowledged writes without its standby since the snapshot.
+    ...(standby && {
+      standby: { ...standby, inheritedUntilMs: Date.now(), ...(standby.writes && { writes: 'alone' }) },
+    }),
   }
   return { ...record, value: Buffer.from(JSON.stringify(next)) }
 }

@@ -1,4 +1,5 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
+import { operationOf } from './operation.ts'
 import type { Project } from './project.ts'
 import { copiesOf, without } from './record.ts'
 import type { DataEpoch, Standby } from './standby.ts'
@@ -38,9 +39,21 @@ export function replicasOf(project: Project): readonly string[] {
   return [...new Set(nodes)].filter((node) => node !== dataHolderOf(project))
 }
 
-/** Returns the record with some fields of its standby changed. */
+/** Returns the record with some fields of its standby changed. Confirmed writes begin again as `alone` with another host or epoch. */
 export function withStandby(project: PooledProject, fields: Partial<Standby>): PooledProject {
-  return { ...project, standby: { ...project.standby, ...fields } }
+  const standby = { ...project.standby, ...fields }
+  const isOtherCopy = standby.node !== project.standby.node || epochOf({ standby }) !== epochOf(project)
+  return { ...project, standby: standby.writes && isOtherCopy ? { ...standby, writes: 'alone' } : standby }
+}
+
+/** Tells whether `--confirm-writes` allows an automatic takeover now. It is true for a project without that option. */
+export function allowsTakeover({ standby }: Pick<Project, 'standby'>): boolean {
+  return standby?.writes === undefined || standby.writes === 'confirming'
+}
+
+/** Tells whether a takeover has begun and not switched yet. The standby may then have chosen its snapshot, so later writes would be lost. */
+export function isBeingTakenOver({ move }: Pick<Project, 'move'>): boolean {
+  return move !== null && operationOf(move) === 'takeover' && move.step !== 'starting'
 }
 
 /**

@@ -1,7 +1,7 @@
 /* When a holder whose Docker or disk fails gives up its lease. The holder itself decides that (`../runner/sickness/`). */
 
 import { mayBegin } from '../model/conflicts.ts'
-import { epochOf, isPooled } from '../model/pooled.ts'
+import { allowsTakeover, epochOf, isPooled } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import type { Sickness } from '../model/report.ts'
 import { type Cluster, currentReport, isShuttingDown, sicknessOf, statusOf } from './cluster.ts'
@@ -58,7 +58,7 @@ function hasSuccessor(project: Project, { node, quietMs }: SickHost, cluster: Cl
   }
   const { node: standby, state, takeover } = project.standby
   if (state !== 'armed' || takeover !== 'auto' || !mayBegin('takeover', project)) return false
-  if (isShuttingDown(cluster, standby ?? '')) return false
+  if (!allowsTakeover(project) || isShuttingDown(cluster, standby ?? '')) return false
   if (statusOf(cluster, standby ?? '') !== 'up' || !couldStandbyStart(project, cluster)) return false
   if (hasCurrentCopy(project, standby, cluster)) return true
   const { newestEpoch, copiedAtMs } = poolReportOf(project, standby, cluster) ?? {}

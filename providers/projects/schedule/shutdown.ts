@@ -32,15 +32,15 @@ export function isHandedOver(project: Project, node: string, cluster: Cluster): 
   )
 }
 
-/** Tells whether a holder that stays is about to give up its lease, because this host is its standby. That needs a quorum. */
+/**
+ * Tells whether a holder that stays is about to give up its lease, or to stop waiting for confirmations, because this host is its
+ * standby. Both need a quorum.
+ */
 export function isDisarming(project: Project, node: string, cluster: Cluster): boolean {
   const holder = dataHolderOf(project)
-  return (
-    project.standby?.node === node &&
-    mayBegin('arm', project) &&
-    stays(cluster, holder) &&
-    cluster.holderOf(project.name) === holder
-  )
+  if (project.standby?.node !== node || !stays(cluster, holder)) return false
+  const { writes = 'alone' } = project.standby
+  return writes !== 'alone' || (mayBegin('arm', project) && cluster.holderOf(project.name) === holder)
 }
 
 /** An open move outlasts a short absence of the other host, so the wait for that move must too. */

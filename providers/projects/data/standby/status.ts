@@ -1,5 +1,6 @@
 import type { PoolSpace } from '../../../pools/pool.ts'
 import type { PoolSnapshot } from '../../model/snapshots.ts'
+import type { LocalWritesState } from '../../model/standby.ts'
 
 /** What a host answers when it is asked about its pool of a project. Unlike a `PoolReport`, it changes with every copy. */
 export interface PoolStatus {
@@ -14,4 +15,6 @@ export interface PoolStatus {
   readonly receivedBytes: number | null
   /** On the holder: for how many milliseconds the last snapshot has frozen the containers. */
   readonly pauseMs: number | null
+  /** On the holder of a project with `--confirm-writes`. */
+  readonly writes?: LocalWritesState
 }

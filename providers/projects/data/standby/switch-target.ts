@@ -47,7 +47,7 @@ export function switchover(attempt: PoolMoveAttempt): MoveSteps {
   }
 }
 
-/** Offers the best copy that this host has. Unless a user has asked for the takeover, that copy must be recent. */
+/** Offers the best copy that this host has. Unless a user has asked for the takeover, that copy must be recent or have all confirmed writes. */
 export function takeover(attempt: PoolMoveAttempt): MoveSteps {
   const { keeper, project, move, signal } = attempt
   const { pool } = keeper
@@ -73,11 +73,16 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       throw refusal(
         `${node} cannot tell how much its copy lacks, as after a power cut of both hosts or just after a restore; the copy is ${age} old`,
       )
-    if (move.kind === 'takeover' && (certainMs ?? 0) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX)
+    const isConfirmed = move.kind === 'takeover' && project.standby.writes === 'confirming'
+    if (
+      move.kind === 'takeover' &&
+      !isConfirmed &&
+      (certainMs ?? 0) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX
+    )
       throw refusal(`the copy on ${node} is ${age} old`)
     return offering(
       attempt,
-      `it has taken over from ${move.from} with a copy that was ${age} old, counting any time for which ${move.from} was off`,
+      `it has taken over from ${move.from} with a copy that was ${age} old, counting any time for which ${move.from} was off${isConfirmed ? '; that copy has every confirmed write' : ''}`,
       copy.name,
     )
   }

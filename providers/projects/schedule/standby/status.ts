@@ -1,7 +1,7 @@
 import { lasting } from '../../../../runtime/words.ts'
 import { operationOf } from '../../model/operation.ts'
 import { lackedOn } from '../../model/pool-contents.ts'
-import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../model/pooled.ts'
+import { allowsTakeover, dataHolderOf, epochOf, isPooled, type PooledProject } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
 import { type Cluster, nodeOf, sicknessOf, statusOf, troubleOf } from '../cluster.ts'
@@ -114,6 +114,7 @@ function withoutHolder(project: PooledProject, cluster: Cluster): StandbyLine {
 function isFenced(project: PooledProject): boolean {
   return (
     project.standby.state === 'armed' &&
+    allowsTakeover(project) &&
     copiesOf(project).every((copy) => copy.isGuarded && !copy.mayRunUnguarded)
   )
 }

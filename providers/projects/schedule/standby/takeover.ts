@@ -1,5 +1,11 @@
 import { mayBegin } from '../../model/conflicts.ts'
-import { dataHolderOf, isPooled, type PooledProject, withStandby } from '../../model/pooled.ts'
+import {
+  allowsTakeover,
+  dataHolderOf,
+  isPooled,
+  type PooledProject,
+  withStandby,
+} from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
 import { LEASELESS_MS } from '../../model/standby.ts'
@@ -65,7 +71,7 @@ export function arm(project: Project, cluster: SchedulerView): Project {
   const spare = nodeOf(cluster, standby.node ?? '')
   const losesStandby = spare?.isShuttingDown === true && spare.isCordoned
   const isWished = isAutomatic(project, cluster) && wanted === 'running' && !losesStandby
-  const isUseful = isWished && isStandbyReady(project, cluster)
+  const isUseful = isWished && allowsTakeover(project) && isStandbyReady(project, cluster)
   const leaseHolder = cluster.holderOf(name)
   if (standby.state === 'unarmed')
     return isUseful && mayBegin('arm', project) && serves(project, copy, cluster)
@@ -92,6 +98,12 @@ export function takeOver(project: Project, cluster: SchedulerView): Project {
   const [copy] = copiesOf(project)
   if (state !== 'armed' || takeover !== 'auto' || project.wanted !== 'running' || node === null)
     return project
+  if (!allowsTakeover(project)) return project
+  // An armed project with so few voters comes from a recovery of the cluster, whose log may lack the holder's last `alone`.
+  if (project.standby.writes && !cluster.survivesVoterLoss)
+    return nodeOf(cluster, dataHolderOf(project))?.isAlive
+      ? project
+      : withStandby(project, { writes: 'alone' })
   if (copy === undefined || !copy.isGuarded || copy.version === null || copy.mayRunUnguarded) return project
   if (cluster.holderOf(project.name) !== null || statusOf(cluster, node) !== 'up') return project
   // The takeover would give up the holder's last writes, and leave the project down even when the holder is back.

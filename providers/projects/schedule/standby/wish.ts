@@ -102,7 +102,7 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
   return withAllCauses(withContents, (checked: Project = next) => {
     const obstacle = old === undefined ? order.obstacles?.get(holder) : undefined
     if (obstacle !== undefined) throw refused(obstacle)
-    return { ...checked, standby: { ...standby, ...hostOf(project, holder, order, cluster) } }
+    return withStandby({ ...checked, standby }, hostOf(project, holder, order, cluster))
   })
 }
 
