@@ -58,6 +58,10 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
   },
   sops: { feature: 'secrets in git', when: 'the first `secrets recipient`' },
   forwardedPorts: { feature: 'forwarded ports', when: '`deploy --forward`' },
+  confirmedWrites: {
+    feature: 'confirmed writes',
+    when: 'a deploy with `--confirm-writes`, or the restore of such a project',
+  },
   projectRules: {
     feature: 'rights for one project',
     when: 'a policy with `project "NAME"`, `project_prefix` or `operate`',

@@ -77,6 +77,8 @@ export const LEVEL = {
   signIn: 7,
   /** It reads rules about single projects, and `operate`. An older node would take all rights from a token with such a rule. */
   projectRules: 7,
+  /** It knows `--confirm-writes`. An older host would answer at once, and an older scheduler would take over with a copy that lacks writes. */
+  confirmedWrites: 7,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]

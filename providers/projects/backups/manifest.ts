@@ -61,6 +61,8 @@ export interface BackupManifest
   /** The host that had the data. */
   readonly node: string
   readonly standby: Pick<Standby, 'takeover'> | null
+  /** The project had `--confirm-writes`. It is not in `standby`, which an earlier release would copy into its record. */
+  readonly confirmsWrites?: true
   readonly version: Version
   readonly bundle: Bundle
   /** The values in Base64, by name. */

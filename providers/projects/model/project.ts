@@ -90,6 +90,8 @@ export interface Assignment {
    * container called the guard does (`providers/guard`). This is unrelated to `HeldLease.guard`, which protects a transaction.
    */
   readonly isGuarded: boolean
+  /** The routed containers get the label with which the agent holds their answers until the standby has the writes. */
+  readonly holdsAnswers?: true
   /** Increases when the fields above change, and to make a host try again. A report with another generation is stale. */
   readonly generation: number
   /** When the host got its copy, in milliseconds since 1970. */

@@ -49,6 +49,7 @@ export function taskOf({ assignment, project }: Pick<CopyContext, 'assignment' |
     isGuarded,
     versions.map(idOf),
     project.wanted === 'removed-with-data',
+    ...(assignment.holdsAnswers ? ['holds answers'] : []),
     // A leaving copy that stays after all may have passed its number on, and then needs another host name.
     ...[project.copyNumbers?.[assignment.node] ?? []].flat(),
   )

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isStoppingToRegroup } from '../model/groups.ts'
 import { modeOf } from '../model/mode.ts'
+import { isPooled } from '../model/pooled.ts'
 import type { Assignment, Project, Rollout } from '../model/project.ts'
 import {
   canaryPercent,
@@ -26,7 +27,11 @@ export function assign(project: Project, cluster: Cluster): Project {
   let next = differsByHost(project.versions) ? withHostValues(project, cluster) : project
   for (const assignment of next.assignments) {
     const orders = ordersFor(next, assignment, cluster)
-    const ordered = { ...assignment, ...orders }
+    const ordered = {
+      ...without(assignment, 'holdsAnswers'),
+      ...orders,
+      ...(orders.version !== null && mustHoldAnswers(next, assignment) && { holdsAnswers: true as const }),
+    }
     if (assignment.generation === 0 || !isDeepStrictEqual(ordered, assignment)) {
       const isUnguarded = orders.version !== null && !orders.isGuarded
       next = reissued(next, isUnguarded ? { ...ordered, mayRunUnguarded: true } : ordered, cluster)
@@ -37,6 +42,15 @@ export function assign(project: Project, cluster: Cluster): Project {
     }
   }
   return next
+}
+
+/** A change replaces the routed containers, so it waits for a new version that is about to replace them anyway. */
+function mustHoldAnswers(project: Project, { node, version, holdsAnswers }: Assignment): boolean {
+  const { rollout } = project
+  const awaitsTurn =
+    rollout?.step === 'preparing' || (rollout?.step === 'updating' && !rollout.updated?.includes(node))
+  if (version !== null && awaitsTurn) return holdsAnswers === true
+  return isPooled(project) && project.standby.writes !== undefined
 }
 
 /** Records the addresses and meta of the hosts. A host whose values change replaces the containers that use them, and reports again. */

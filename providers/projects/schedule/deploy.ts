@@ -8,6 +8,7 @@ import type { Home, Placement, Project, Strategy } from '../model/project.ts'
 import { isOnAll, isRemoved, versionOf, without } from '../model/record.ts'
 import { FOR_NEWER, GIVEN_UP } from '../model/wording.ts'
 import { isolationOf, requirePrivatePaths } from '../spec/isolation.ts'
+import { assign } from './assigning.ts'
 import { busyWith, checked, placed, requireAllowed, requireNoStrayCopy, requireNotRemoved } from './checks.ts'
 import type { Cluster } from './cluster.ts'
 import { started } from './commands.ts'
@@ -84,7 +85,9 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
   if (!isTurningBack && !isForced && target !== undefined && isSameContent(target, deploy.content)) {
     const next = { ...started(withFailureWithdrawn(base), cluster), healthyWithinMs }
     const isSame = isDeepStrictEqual(placement, base.placement)
-    return withStandbyOf(isSame ? next : placed(next, placement, cluster), deploy, cluster)
+    const ordered = withStandbyOf(isSame ? next : placed(next, placement, cluster), deploy, cluster)
+    // With the old orders, the copy would look finished before its containers have been replaced.
+    return ordered.standby?.writes === base.standby?.writes ? ordered : assign(ordered, cluster)
   }
   requireLentKept(base, deploy.content.shape, cluster)
   const idle = superseded(base, by, cluster)

@@ -17,6 +17,9 @@ export const StandbyRequest = Type.Object(
     isWanted: Type.Optional(flag('Keep a copy of the local data on a second host')),
     on: Type.Optional(Type.String({ minLength: 1, maxLength: 256, description: 'That host, or any' })),
     takeover: Type.Optional(Takeover),
+    confirmsWrites: Type.Optional(
+      flag('Hold the answers to writing HTTP requests until the standby has the data'),
+    ),
     includes: Type.Optional(
       Type.Array(Type.String({ maxLength: 4096 }), {
         maxItems: 100,

@@ -134,7 +134,7 @@ function notesOfRecord(
     old === null &&
       isInPlace &&
       manifest.standby !== null &&
-      'It gets no standby, for lack of two hosts with btrfs and room; `deploy --standby` adds one later.',
+      `It gets no standby, for lack of two hosts with btrfs and room; \`deploy --standby${manifest.confirmsWrites ? ' --confirm-writes' : ''}\` adds one later.`,
     old === null &&
       shape.isolation === undefined &&
       !isDeepStrictEqual(without(project.placement, 'address'), without(manifest.placement, 'address')) &&

@@ -107,6 +107,7 @@ export async function restoreBackup(
       bundle: chosen.manifest.bundle,
       images: sources.flatMap(({ manifest }) => Object.values(withAllImages(manifest).images)),
       placements: sources.map(({ manifest }) => manifest.placement),
+      confirmsWrites: order.as === undefined && sources.some(({ manifest }) => manifest.confirmsWrites),
     })
     await context.levels.require(Math.max(level, seals ? LEVEL.backupProofs : LEVEL.backups), call)
   }

@@ -42,6 +42,7 @@ function levelFor(inquiry: DeployInquiry): number {
 /** Returns the level for what only a deploy checks, and a restore does not. */
 function levelOfOptions({ analysis, standby, request, from }: DeployInquiry): Level {
   if (analysis.declared) return LEVEL.declaredSettings
+  if (standby.confirmsWrites) return LEVEL.confirmedWrites
   if (request.forward?.length) return LEVEL.forwardedPorts
   const entersPool = ({ scope, volume }: DataItem) =>
     standby.sightings && scope === 'local' && volume?.isExternal

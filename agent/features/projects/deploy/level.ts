@@ -9,10 +9,12 @@ interface VersionToStore {
   readonly bundle: Bundle
   readonly images: readonly PinnedImage[]
   readonly placements: readonly { readonly address?: unknown; readonly on?: Project['placement']['on'] }[]
+  readonly confirmsWrites?: boolean
 }
 
 /** Returns the level that hosts need to run a version. */
-export function levelOfVersion({ shape, bundle, images, placements }: VersionToStore): Level {
+export function levelOfVersion({ shape, bundle, images, placements, confirmsWrites }: VersionToStore): Level {
+  if (confirmsWrites) return LEVEL.confirmedWrites
   if (placements.some(({ address }) => address)) return LEVEL.projectAddresses
   if (placements.some(({ on }) => on?.kind === 'all')) return LEVEL.everyHost
   if (bundle.unshipped || shape.data.some(({ scope }) => scope === 'excluded')) return LEVEL.poolContents

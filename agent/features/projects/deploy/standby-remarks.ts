@@ -13,7 +13,7 @@ import type { PlanRemarks } from './notes.ts'
 import { poolNotes } from './pool-notes.ts'
 
 const WITHOUT_STANDBY: Amendment = {
-  drop: ['--standby', '--standby-on', '--takeover'].map((option) => ({ option })),
+  drop: ['--standby', '--standby-on', '--takeover', '--confirm-writes'].map((option) => ({ option })),
   caveat:
     'the command leaves out the standby; what a container writes outside a volume is lost when it is replaced',
 }

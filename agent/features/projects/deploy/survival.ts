@@ -22,8 +22,8 @@ type SurvivalVerdict = Pick<SurvivalPlan, 'takeover' | 'lines' | 'brief'>
 
 /** Returns the part of a standby that a user agrees to. The pool's name is random, and the rest changes by itself. */
 export function standbyTermsOf(project: Project | null): readonly unknown[] {
-  const { isWanted, takeover, node, includes } = project?.standby ?? {}
-  return [isWanted, takeover, node, includes, ...(project?.excluded ?? [])]
+  const { isWanted, takeover, node, includes, writes } = project?.standby ?? {}
+  return [isWanted, takeover, node, includes, writes !== undefined, ...(project?.excluded ?? [])]
 }
 
 /** Says whether a project survives the loss of its host after a deploy, and what that costs; null if it has no data. */

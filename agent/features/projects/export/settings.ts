@@ -58,6 +58,7 @@ export function exportedSettings(
     standbyInclude: [...new Set(groups.flatMap(({ standbyInclude = [] }) => standbyInclude))],
     standbyExclude: [...new Set(groups.flatMap(({ standbyExclude = [] }) => standbyExclude))],
     takeover: groups.find(({ takeover }) => takeover === 'manual')?.takeover,
+    confirmWrites: groups.some(({ confirmWrites }) => confirmWrites),
     allowUnset: versionInForce(main)?.shape.allowsUnset,
     forward: main.forward,
     healthyWithin: main.healthyWithinMs,

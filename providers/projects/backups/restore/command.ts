@@ -51,7 +51,15 @@ export interface RestoreCommand {
     Pick<StoredBackup, 'copy'>
   readonly saved: Pick<
     BackupManifest,
-    'node' | 'placement' | 'healthyWithinMs' | 'standby' | 'items' | 'folders' | 'excluded' | keyof Forwarding
+    | 'node'
+    | 'placement'
+    | 'healthyWithinMs'
+    | 'standby'
+    | 'confirmsWrites'
+    | 'items'
+    | 'folders'
+    | 'excluded'
+    | keyof Forwarding
   >
   /** The version of the backup, with the names that its files and secrets have in this cluster. */
   readonly content: VersionContent
@@ -131,7 +139,14 @@ export function restoredFromBackup(old: Project | null, command: RestoreCommand,
   }
   // Volumes are named after the pool, and those of the move exist beside them.
   const standby = getsPool && {
-    standby: { ...NEW_STANDBY, ...saved.standby, pool: poolName(base.name, `${id}p`), epochs: [] },
+    standby: {
+      ...NEW_STANDBY,
+      ...saved.standby,
+      // A copy beside its original has no routes.
+      ...(saved.confirmsWrites && !isolation && { writes: 'alone' as const }),
+      pool: poolName(base.name, `${id}p`),
+      epochs: [],
+    },
   }
   return assign({ ...next, ...standby, move }, cluster)
 }

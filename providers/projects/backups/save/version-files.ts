@@ -30,6 +30,7 @@ export async function spoolManifest(
     ...(folders && { folders }),
     ...(excluded && { excluded }),
     standby: standby?.isWanted ? { takeover: standby.takeover } : null,
+    ...(standby?.isWanted && standby.writes && { confirmsWrites: true as const }),
     secrets: Object.fromEntries(secrets.map(([name, value]) => [name, value.toString('base64')])),
   }
   await spool.writeSecret(MANIFEST_PATH, `${JSON.stringify(manifest, null, 2)}\n`)

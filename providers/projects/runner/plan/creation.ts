@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { GATE_LABEL } from '../../../reach/wishes.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { COPY_STEM_CHARS } from '../../model/groups.ts'
 import { type DataPlace, LABELS } from '../../model/project.ts'
@@ -17,19 +18,22 @@ export interface HostBindings {
   readonly joined: ReadonlyMap<string, string>
   /** The number of the copy, if it belongs to a group. */
   readonly copyNumber?: number | undefined
+  /** As `Assignment.holdsAnswers`. */
+  readonly holdsAnswers?: boolean | undefined
 }
 
 /**
  * Returns the value of `LABELS.inputs`: a digest of everything that a service's container is created from. A container with the same
  * digest can be reused.
  */
-export function inputsOf(service: ServicePlan, { places, labels, joined, copyNumber }: HostBindings): string {
+export function inputsOf(service: ServicePlan, bindings: HostBindings): string {
+  const { places, joined, copyNumber } = bindings
   const data = [...service.data, ...imageVolumes(service, places)]
   return digestOf(
     service.inputs,
     // The location of a volume that Compose creates is recorded only afterwards, which must not change the digest.
     data.map(({ key, volume }) => places[key] ?? { volume: volume?.name }),
-    labels,
+    hostLabelsOf(service, bindings),
     service.joins.map((name) => joined.get(name)),
     ...ownNamesOf(service, copyNumber),
   )
@@ -47,7 +51,7 @@ export function creationOf(
   bindings: HostBindings,
   { scale, networks }: { readonly scale: number; readonly networks: ReadonlySet<string> },
 ): Model {
-  const { project, places, labels, joined } = bindings
+  const { project, places, joined } = bindings
   const { definition } = service
   const volumes: Record<string, ModelResource> = {}
   const data = [...service.data, ...imageVolumes(service, places)].map(
@@ -95,9 +99,17 @@ export function creationOf(
     ...withUsualNames(plan.version.shape.split?.project ?? project, service, bindings.copyNumber),
     scale,
     volumes: [...(definition.volumes ?? []), ...data],
-    labels: { ...definition.labels, ...labels, ...ours },
+    labels: { ...definition.labels, ...hostLabelsOf(service, bindings), ...ours },
   }
   return { services: { [service.name]: whole }, networks: Object.fromEntries(used), volumes }
+}
+
+function hostLabelsOf(
+  { isRouted, isJob }: ServicePlan,
+  { project, labels, holdsAnswers }: HostBindings,
+): HostBindings['labels'] {
+  // A job whose labels change would run again.
+  return holdsAnswers && isRouted && !isJob ? { ...labels, [GATE_LABEL]: project } : labels
 }
 
 /**

@@ -58,6 +58,7 @@ export async function createContainersAhead(
       labels: context.fenceLabels,
       joined: new Map(),
       copyNumber: context.copyNumber,
+      holdsAnswers: context.assignment?.holdsAnswers,
     }
     const scales = new Map(services.map((each) => [each, each.replicas]))
     await createContainers(context, { plan, bindings }, scales, signal)

@@ -341,6 +341,7 @@ export class CopyUpdate {
       labels,
       joined,
       copyNumber: context.copyNumber,
+      holdsAnswers: context.assignment?.holdsAnswers,
     }
     const goal = {
       plan: opened.plan,

@@ -3,7 +3,7 @@ import { withAllCauses } from '../../model/amendment.ts'
 import { includesOf } from '../../model/pool-contents.ts'
 import { dataHolderOf, isPooled, poolName, withoutStandby, withStandby } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
-import { copiesOf, liveVersions } from '../../model/record.ts'
+import { copiesOf, liveVersions, without } from '../../model/record.ts'
 import type { Standby } from '../../model/standby.ts'
 import type { Cluster } from '../cluster.ts'
 import { refused } from '../placement-change.ts'
@@ -28,6 +28,8 @@ export interface StandbyWish extends ContentsWish {
   /** A host, or `any`. */
   readonly on?: string | undefined
   readonly takeover?: Standby['takeover'] | undefined
+  /** `--confirm-writes` or `--no-confirm-writes`. */
+  readonly confirmsWrites?: boolean | undefined
 }
 
 export interface StandbyOrder extends StandbyWish, ContentsFacts {
@@ -62,6 +64,11 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
       throw refused(
         '--standby-on, --takeover, --standby-include and --standby-exclude are about a standby; add --standby, or leave them out',
       )
+    if (order.confirmsWrites)
+      throw refused(
+        '--confirm-writes holds answers until a standby has the writes, and there is no standby',
+        'add --standby, or leave out --confirm-writes',
+      )
     requireAtHolder(project, cluster)
     return released(withExcludedItems(project, dataHolderOf(project), order, cluster), cluster)
   }
@@ -78,9 +85,11 @@ export function withStandbyOrder(deployed: Project, order: StandbyOrder, cluster
   const epochs = isNew
     ? [{ number: 1, base: null, last: null, isCreated: false, isNamed: true as const }]
     : []
+  const { confirmsWrites = old?.writes !== undefined } = order
   const standby: Standby = {
-    ...(old ?? { ...NEW_STANDBY, pool: poolName(project.name, order.id), epochs }),
+    ...(old ? without(old, 'writes') : { ...NEW_STANDBY, pool: poolName(project.name, order.id), epochs }),
     isWanted,
+    ...(confirmsWrites && { writes: old?.writes ?? 'alone' }),
     ...(takeover && { takeover }),
     includes: [...new Set([...(old?.includes ?? []), ...selected])],
   }

@@ -8,7 +8,7 @@ import type { DEPLOY_SETTINGS, SERVICE_SETTINGS } from './table.ts'
 /** The values of the settings that each group of a project has for itself. */
 export type GroupSettings = Pick<
   ValuesIn<typeof DEPLOY_SETTINGS>,
-  keyof typeof SERVICE_SETTINGS | 'standbyInclude' | 'standbyExclude' | 'takeover'
+  keyof typeof SERVICE_SETTINGS | 'standbyInclude' | 'standbyExclude' | 'takeover' | 'confirmWrites'
 >
 
 /** Returns the settings of one record as they are when its rollout has ended. */
@@ -28,5 +28,6 @@ export function settingsOfGroup(record: Project): GroupSettings {
     standbyInclude: standby?.includes.filter((each) => data.some(({ key }) => selectorOf(key) === each)),
     standbyExclude: standby && excludedOf(record).map(({ key }) => selectorOf(key)),
     takeover: standby?.takeover,
+    confirmWrites: standby && standby.writes !== undefined,
   }
 }

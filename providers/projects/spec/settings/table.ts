@@ -148,6 +148,15 @@ export const DEPLOY_SETTINGS = {
     byDefault: 'auto',
     kind: kinds.TAKEOVER,
   },
+  confirmWrites: {
+    key: 'confirm_writes',
+    flag: '--confirm-writes',
+    description:
+      'with a standby: answer a writing HTTP request only once the standby has its data, so that an automatic takeover loses none',
+    negation: 'answer at once again',
+    byDefault: 'false',
+    kind: kinds.SWITCH,
+  },
   allowUnset: {
     key: 'allow_unset',
     flag: '--allow-unset',

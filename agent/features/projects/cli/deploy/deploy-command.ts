@@ -19,7 +19,7 @@ export function deployCommand(io: CliIo): Command {
     [
       'sudo constellation deploy ./app --domain app.example.com',
       'sudo constellation deploy ./app --dry-run',
-      'sudo constellation deploy ./gitea --standby',
+      'sudo constellation deploy ./gitea --standby --confirm-writes',
       'sudo constellation deploy ./shop --build --canary 10',
       'sudo constellation deploy ./shop --on db=n1 --copies web=3',
       'sudo constellation deploy --from infra stacks/shop',
@@ -89,6 +89,8 @@ export function deployCommand(io: CliIo): Command {
     .addOption(optionOf(SETTINGS.standbyInclude))
     .addOption(optionOf(SETTINGS.standbyExclude))
     .addOption(optionOf(SETTINGS.takeover))
+    .addOption(optionOf(SETTINGS.confirmWrites))
+    .addOption(onlyInFullHelp(negationOf(SETTINGS.confirmWrites)))
     .addOption(optionOf(SETTINGS.failback))
     .addOption(onlyInFullHelp(negationOf(SETTINGS.failback)))
     .addOption(optionOf(SETTINGS.allowUnset))

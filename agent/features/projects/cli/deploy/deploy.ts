@@ -23,7 +23,7 @@ import { type DeployOptions, following, given, type PreparedDeploy, requestOf } 
 import { shortPlanLines } from './short-plan.ts'
 import { sendDeploy, unchangedText } from './writable-folders.ts'
 
-const LASTING_KEYS = ['backup', 'standby', 'takeover', 'auto_update', 'healthy_within']
+const LASTING_KEYS = ['backup', 'standby', 'takeover', 'confirm_writes', 'auto_update', 'healthy_within']
 
 /** A request whose images are built, its plan, and the call that sends it again. */
 interface PlannedRequest {

@@ -50,6 +50,7 @@ export interface DeployOptions
   readonly standbyInclude?: string[]
   readonly standbyExclude?: string[]
   readonly takeover?: 'auto' | 'manual'
+  readonly confirmWrites?: boolean
   readonly forward?: string[]
   readonly autoUpdate?: string | false
   /** Milliseconds. */
@@ -131,10 +132,11 @@ export async function requestOf(
     standby: isWanted,
     standbyOn,
     takeover,
+    confirmWrites: confirmsWrites,
     standbyInclude: includes,
     standbyExclude: excludes,
   } = options
-  const standby = given({ isWanted, on: standbyOn?.get(''), takeover, includes, excludes })
+  const standby = given({ isWanted, on: standbyOn?.get(''), takeover, confirmsWrites, includes, excludes })
   const domains = given({
     add: options.domain,
     remove: options.removeDomain,

@@ -56,6 +56,7 @@ export function contradictionsOf(request: DeployRequest, declared: DeclaredDeplo
     ...compared(SETTINGS.standbyInclude, includes, declared.standbyInclude, top),
     ...compared(SETTINGS.standbyExclude, excludes, declared.standbyExclude, top),
     ...compared(SETTINGS.takeover, standby.takeover, declared.takeover, top),
+    ...compared(SETTINGS.confirmWrites, standby.confirmsWrites, declared.confirmWrites, top),
     ...compared(SETTINGS.allowUnset, request.allowUnset, declared.allowUnset, top),
     ...compared(SETTINGS.forward, request.forward, declared.forward, top),
     ...compared(SETTINGS.healthyWithin, healthyWithinMs, declared.healthyWithin, top),

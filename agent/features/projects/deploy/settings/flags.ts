@@ -87,7 +87,14 @@ export function declaredFlags(
             }),
           },
           standby: standby.isWanted
-            ? { on: 'any', takeover: 'auto', includes: [], ...standby, isComplete: true }
+            ? {
+                on: 'any',
+                takeover: 'auto',
+                confirmsWrites: false,
+                includes: [],
+                ...standby,
+                isComplete: true,
+              }
             : { ...standby, isWanted: false },
         },
       ]
@@ -112,11 +119,18 @@ function hasOneWriter({ origin, hasData, shape }: PlannedGroup): boolean {
   return isSingle && !hasData && shape.data.some(({ scope }) => scope === 'shared')
 }
 
-function standbyIn({ standby, takeover, standbyInclude, standbyExclude }: DeclaredDeploy): StandbyWish {
+function standbyIn({
+  standby,
+  takeover,
+  confirmWrites,
+  standbyInclude,
+  standbyExclude,
+}: DeclaredDeploy): StandbyWish {
   return {
     ...(standby && { isWanted: standby.value !== false }),
     ...(typeof standby?.value === 'string' && { on: standby.value }),
     ...(takeover && { takeover: takeover.value }),
+    ...(confirmWrites && { confirmsWrites: confirmWrites.value }),
     ...(standbyInclude && { includes: standbyInclude.value }),
     ...(standbyExclude && { excludes: standbyExclude.value }),
   }
