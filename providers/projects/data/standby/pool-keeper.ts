@@ -5,6 +5,7 @@
  * - `project-pool.ts` begins and ends epochs and creates snapshots, `layout.ts` maps data items to folders, and `pruning.ts` chooses
  *   the snapshots to delete.
  * - In a round `receiver.ts` asks and `sender.ts` answers. `sync-state.ts` remembers the result.
+ * - Between the rounds, the standby of a project that confirms writes keeps a request open. `cycles.ts` has those who wait for it.
  * - `last-writes.ts` sends what a stopped project has written, and `shutdown-marks.ts` tells the cluster so at a shutdown.
  * - `switch-target.ts` and `conversion.ts` take the target's steps of a move.
  */
@@ -14,18 +15,27 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
 import { replacesData } from '../../model/operation.ts'
-import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../model/pooled.ts'
+import {
+  dataHolderOf,
+  epochOf,
+  isBeingTakenOver,
+  isPooled,
+  type PooledProject,
+  replicasOf,
+} from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { isRemoved, versionOf } from '../../model/record.ts'
 import { LAG_MS, type PoolReport, ROUND_MS } from '../../model/standby.ts'
 import { showPool } from '../names/pool-names.ts'
+import { Cycles } from './cycles.ts'
+import type { HolderSockets } from './holder-sockets.ts'
 import type { ProjectPool } from './project-pool.ts'
 import { prunableIn } from './pruning.ts'
-import { type HostDialer, PoolReceiver } from './receiver.ts'
+import { PoolReceiver } from './receiver.ts'
 import type { PoolStatus } from './status.ts'
 
 interface PoolKeeperCollaborators {
-  readonly connect: HostDialer
+  readonly sockets: HolderSockets
   /** Tells whether the project's standby has reported a current copy. */
   readonly hasCurrentStandby: (project: PooledProject) => boolean
   /** `report` may have changed. */
@@ -46,11 +56,15 @@ const SHOW_RETRY = { firstMs: 2_000, maxMs: 60_000 }
 export class PoolKeeper {
   readonly pool: ProjectPool
   readonly receiver: PoolReceiver
+  readonly cycles: Cycles
   /** The epoch to which the user's names lead, as far as they are free; null until this run of the agent has seen to that. */
   shownEpoch: number | null = null
   readonly #with: PoolKeeperCollaborators
   readonly #loop: Loop
+  /** Spreads the rounds of many projects over the interval, so that they need few sockets. */
+  readonly #phaseMs = Math.random() * ROUND_MS
   #project: Project
+  #isHurried = false
   #attempt = new AbortController()
   #failingSinceMs: number | null = null
   #problem: { readonly text: string; readonly atMs: number } | null = null
@@ -59,7 +73,8 @@ export class PoolKeeper {
 
   constructor(pool: ProjectPool, project: Project, collaborators: PoolKeeperCollaborators) {
     this.pool = pool
-    this.receiver = new PoolReceiver(pool, collaborators.connect)
+    this.receiver = new PoolReceiver(pool, collaborators.sockets)
+    this.cycles = new Cycles(() => pool.host.now().uptimeMs)
     this.#project = project
     this.#with = collaborators
     this.#loop = new Loop(
@@ -75,14 +90,21 @@ export class PoolKeeper {
 
   /** Begins the next round now, because the holder waits for it. */
   hurry(): void {
+    this.#isHurried = true
+    this.receiver.interrupt()
     this.#loop.wake()
+  }
+
+  /** Acknowledges no further snapshot, until `take` gets a record without a takeover. That may not have seen the takeover yet. */
+  fence(): void {
+    this.receiver.isFenced = true
   }
 
   get project(): Project {
     return this.#project
   }
 
-  /** Accepts a newer record. If this host has another part in it, a transfer in progress is aborted. */
+  /** Accepts a newer record, once a leader has confirmed the records. If this host has another part in it, a transfer in progress is aborted. */
   take(project: Project): void {
     const partIn = (each: Project): string =>
       [
@@ -94,7 +116,10 @@ export class PoolKeeper {
       ].join()
     const isNew = partIn(project) !== partIn(this.#project)
     const hasOtherNames = namesStateOf(project) !== namesStateOf(this.#project)
+    const beginsToListen = this.#listensIn(project) && !this.#listensIn(this.#project)
     this.#project = project
+    this.receiver.isFenced = isBeingTakenOver(project)
+    if (beginsToListen) this.#loop.wake()
     if (hasOtherNames && this.#isHolder) this.#loop.wake()
     if (!isNew) return
     this.#failingSinceMs = null
@@ -153,6 +178,8 @@ export class PoolKeeper {
   async #step(stopping: AbortSignal): Promise<number> {
     const { host } = this.pool
     const begunMs = host.now().uptimeMs
+    const dueMs = begunMs + ROUND_MS - ((begunMs + this.#phaseMs) % ROUND_MS)
+    this.#isHurried = false
     this.#attempt = new AbortController()
     const signal = AbortSignal.any([stopping, this.#attempt.signal])
     try {
@@ -168,14 +195,34 @@ export class PoolKeeper {
         await this.receiver.pull(project, false, signal)
         this.#with.onChange()
         if (this.#project.move === null) await this.receiver.pullLabelled(project, signal)
+        await this.#listen(project, dueMs, signal)
       }
     } catch (error) {
       if (!signal.aborted) throw error
     }
+    this.#succeeded()
+    return this.pool.exists ? Math.max(0, Math.ceil(dueMs) - host.now().uptimeMs) : Number.POSITIVE_INFINITY
+  }
+
+  #listensIn(project: Project): boolean {
+    const { standby } = project
+    return standby?.writes !== undefined && standby.node === this.pool.host.node && !isBeingTakenOver(project)
+  }
+
+  /** Serves the holder's cycles until the next round is due. */
+  async #listen(project: PooledProject, dueMs: number, signal: AbortSignal): Promise<void> {
+    if (this.#failingSinceMs !== null) this.#succeeded()
+    while (this.#listensIn(this.#project) && this.receiver.canListen && !this.#isHurried && !signal.aborted) {
+      const restMs = Math.ceil(dueMs - this.pool.host.now().uptimeMs)
+      if (restMs <= 0) return
+      await this.receiver.listen(project, restMs, signal)
+    }
+  }
+
+  #succeeded(): void {
     this.#failingSinceMs = null
     this.#problem = null
     this.#with.onChange()
-    return this.pool.exists ? Math.max(0, begunMs + ROUND_MS - host.now().uptimeMs) : Number.POSITIVE_INFINITY
   }
 
   async #tend(signal: AbortSignal): Promise<void> {

@@ -1,59 +1,84 @@
-import type { Socket } from 'node:net'
-import { addAbortSignal } from 'node:stream'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { Garbage } from '../../../../runtime/garbage.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import { pause } from '../../../../runtime/wait.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { dataHolderOf, epochOf, type PooledProject } from '../../model/pooled.ts'
 import { historyIn, snapshotsIn } from '../../model/snapshots.ts'
-import { Wire } from '../move/wire.ts'
+import type { Wire } from '../move/wire.ts'
+import type { HolderSockets } from './holder-sockets.ts'
 import type { ProjectPool } from './project-pool.ts'
-import { isBadIncrement, type SnapshotEnd, type SnapshotOffer, type SnapshotRequest } from './sender.ts'
+import {
+  isBadIncrement,
+  type SnapshotEnd,
+  type SnapshotOffer,
+  type SnapshotReceipt,
+  type SnapshotRequest,
+} from './sender.ts'
 
-/** Opens a socket to a host, by its name. */
-export type HostDialer = (node: string, signal: AbortSignal) => Promise<Socket>
+type Wishes = Pick<SnapshotRequest, 'wants' | 'isFinal' | 'isFull' | 'waitMs'>
 
-type Wishes = Pick<SnapshotRequest, 'wants' | 'isFinal' | 'isFull'>
+/** The interval of the requests of a project that cannot keep one open. */
+const POLL_MS = 250
 
 /** The replica's side of the rounds. Its methods throw ProjectError, PoolError, DockerError, or the error of a socket. */
 export class PoolReceiver {
   /** The compressed bytes that have arrived of the snapshot in transit; null if none is. */
   receivedBytes: number | null = null
+  /** This host may have offered a snapshot for a takeover, also in an earlier run of the agent, so it acknowledges none. */
+  isFenced = true
   readonly #pool: ProjectPool
-  readonly #connect: HostDialer
+  readonly #sockets: HolderSockets
   /** A switchover pulls beside the regular rounds. */
   readonly #transfers = new SerialQueue()
   #labelled: readonly string[] = []
+  /** The holder's release can keep a request open. */
+  #canWait = false
+  /** How many pulls run or wait for their turn. */
+  #pulls = 0
+  /** Withdraws the open request, until the holder has answered it. */
+  #openRequest: AbortController | null = null
 
-  constructor(pool: ProjectPool, connect: HostDialer) {
+  constructor(pool: ProjectPool, sockets: HolderSockets) {
     this.#pool = pool
-    this.#connect = connect
+    this.#sockets = sockets
   }
 
   /** Fetches the holder's present data, and returns the name of their snapshot once that is on the disk. */
   pull(project: PooledProject, isFinal: boolean, signal: AbortSignal): Promise<string> {
-    const { host, sync } = this.#pool
-    return this.#transfers.run(async () => {
-      // The holder looks at its data after this moment, so an age that is counted from here is never too small.
-      const askedAt = host.now()
-      const snapshot = await this.#fetch(project, { isFinal }, signal).catch((err) => {
-        if (!isBadIncrement(err)) throw err
-        host.log.warn(
-          { err, project: project.name },
-          'an increment has failed, so the standby fetches a full copy',
-        )
-        return this.#fetch(project, { isFinal, isFull: true }, signal)
+    return this.#ahead(async () => (await this.#fetchPresent(project, { isFinal }, signal)) as string)
+  }
+
+  /** Whether `listen` is of any use. */
+  get canListen(): boolean {
+    return this.#canWait && !this.isFenced
+  }
+
+  /** Keeps a request open for up to `waitMs`, and fetches a snapshot if the holder needs that. A pull or `interrupt` ends the wait. */
+  async listen(project: PooledProject, waitMs: number, signal: AbortSignal): Promise<void> {
+    const mayWait = this.#sockets.mayWaitAt(dataHolderOf(project))
+    const open = new AbortController()
+    const ended = AbortSignal.any([signal, open.signal])
+    this.#openRequest = open
+    if (!mayWait) await pause(Math.min(waitMs, POLL_MS), ended)
+    if (this.#pulls > 0) return this.#transfers.idle
+    await this.#transfers
+      .run(() => this.#fetchPresent(project, { waitMs: mayWait ? waitMs : 0 }, ended))
+      .catch((error) => {
+        if (!open.signal.aborted) throw error
       })
-      sync.confirm({ ...askedAt, epoch: epochOf(project), snapshot })
-      return snapshot
-    })
+  }
+
+  /** Withdraws the open request. A transfer that has begun goes on. */
+  interrupt(): void {
+    this.#openRequest?.abort()
   }
 
   /** Fetches the newest snapshot from before a deploy or a restore that this host lacks. Returns false if it has fetched none. */
   pullLabelled(project: PooledProject, signal: AbortSignal): Promise<boolean> {
     const pool = this.#pool
-    return this.#transfers.run(async () => {
+    return this.#ahead(async () => {
       const all = snapshotsIn([...new Set([...pool.snapshots.map(({ name }) => name), ...this.#labelled])])
       const wants = historyIn(all, pool.host.now().wallMs).findLast(({ name }) => !pool.find(name))?.name
       if (wants === undefined || (pool.space?.pressure ?? 'none') !== 'none') return false
@@ -68,9 +93,26 @@ export class PoolReceiver {
     })
   }
 
-  async #fetch(project: PooledProject, wishes: Wishes, signal: AbortSignal): Promise<string> {
+  #ahead<T>(pull: () => Promise<T>): Promise<T> {
+    this.#pulls++
+    this.interrupt()
+    return this.#transfers.run(() => pull().finally(() => this.#pulls--))
+  }
+
+  #fetchPresent(project: PooledProject, wishes: Wishes, signal: AbortSignal): Promise<string | null> {
+    return this.#fetch(project, wishes, signal).catch((err) => {
+      if (!isBadIncrement(err)) throw err
+      this.#pool.host.log.warn(
+        { err, project: project.name },
+        'an increment has failed, so the standby fetches a full copy',
+      )
+      return this.#fetch(project, { ...wishes, isFull: true }, signal)
+    })
+  }
+
+  async #fetch(project: PooledProject, wishes: Wishes, signal: AbortSignal): Promise<string | null> {
     const pool = this.#pool
-    const { node, pools } = pool.host
+    const { node, now } = pool.host
     const epoch = epochOf(project)
     await pool.alone(signal, async () => {
       if (pool.newestEpoch > epoch)
@@ -78,24 +120,43 @@ export class PoolReceiver {
       await pool.retire(project, signal)
     })
     const has = pool.snapshots.map(({ name }) => name)
-    const socket = await this.#connect(dataHolderOf(project), signal)
-    try {
-      const wire = new Wire(addAbortSignal(signal, socket))
-      const request: SnapshotRequest = { project: project.name, pool: pool.name, epoch, has, ...wishes }
-      await wire.writeJson(FRAMES.request, request)
-      const { name, parent, usedBytes, labelled } = (await wire.readJson()) as SnapshotOffer
+    const request = { project: project.name, pool: pool.name, epoch, has, hasReceipt: true, ...wishes }
+    const { bootId, uptimeMs, wallMs } = now()
+    return this.#sockets.ask(dataHolderOf(project), request, signal, async (offer, wire) => {
+      const { name, labelled, waitedMs = 0 } = offer
+      this.#openRequest = null
       this.#labelled = labelled
-      if (has.includes(name)) return name
-      if (!pool.exists) await pools.create(pool.name, usedBytes, signal)
+      this.#canWait = offer.waitedMs !== undefined
+      if (!has.includes(name)) await this.#receive(project, offer, wire, signal)
+      // The holder has looked at its data after this moment, so an age that is counted from here is never too small.
+      const moment = { bootId, uptimeMs: uptimeMs + waitedMs, wallMs: wallMs + waitedMs }
+      if (wishes.wants === undefined) pool.sync.confirm({ ...moment, epoch, snapshot: name })
+      // A takeover that sets the fence after this line finds the snapshot in the pool.
+      const isBinding = !this.isFenced && pool.bestCopy(project)?.name === name
+      const receipt: SnapshotReceipt = { acknowledged: isBinding ? name : null }
+      // The copy counts even if the holder no longer hears of it.
+      if (this.#canWait) await wire.writeJson(FRAMES.result, receipt).catch(() => {})
+      return name
+    })
+  }
+
+  async #receive(
+    project: PooledProject,
+    { name, parent, usedBytes }: SnapshotOffer,
+    wire: Wire,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const pool = this.#pool
+    try {
+      if (!pool.exists) await pool.host.pools.create(pool.name, usedBytes, signal)
       await pool.files.receive(name, parent, this.#counted(wire.read()), signal)
       pool.host.log[parent === null ? 'info' : 'debug'](
         { project: project.name, snapshot: name, parent, bytes: this.receivedBytes },
         'a snapshot has arrived',
       )
-      return await pool.alone(signal, () => name)
+      await pool.alone(signal, () => {})
     } finally {
       this.receivedBytes = null
-      socket.destroy()
     }
   }
 

@@ -1,13 +1,19 @@
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import { ProjectError } from '../../model/errors.ts'
-import { dataHolderOf, epochOf, type PooledProject, replicasOf } from '../../model/pooled.ts'
+import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { ROUND_MS } from '../../model/standby.ts'
 import { requirePoolUnused } from '../account/users.ts'
 import type { Wire } from '../move/wire.ts'
+import type { Cycles } from './cycles.ts'
 import { requireMovablePool } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
 
-/* The holder's side of a round. It answers a request with an offer and, unless the replica has that snapshot, with its stream. */
+/*
+ * The holder's side of a round. It answers a request with an offer and, unless the replica has that snapshot, with its stream. The
+ * replica answers with a receipt, and the socket is then free for another request. Up to 0.7.0 a socket ends after the stream.
+ */
 
 export interface SnapshotRequest {
   readonly project: string
@@ -21,6 +27,10 @@ export interface SnapshotRequest {
   readonly isFinal?: boolean
   /** An increment has failed. */
   readonly isFull?: boolean
+  /** The replica will send a `SnapshotReceipt`. Releases before 0.8.0 do not. */
+  readonly hasReceipt?: boolean
+  /** The holder offers a snapshot as soon as somebody waits for one, and answers null after this time. */
+  readonly waitMs?: number
 }
 
 export interface SnapshotOffer {
@@ -30,6 +40,21 @@ export interface SnapshotOffer {
   readonly usedBytes: number
   /** The holder's snapshots from before deploys and restores, which the replica should have too. */
   readonly labelled: readonly string[]
+  /** For how long the request was open before the holder looked at its data. Releases before 0.8.0 lack it, and read no receipt. */
+  readonly waitedMs?: number
+}
+
+/** Says that the offered snapshot is on the replica's disk. */
+export interface SnapshotReceipt {
+  /** The name of the snapshot; null if the replica might take over from another one. */
+  readonly acknowledged: string | null
+}
+
+/** What the sender needs of a `PoolKeeper`. The record may change while a request is open. */
+interface Holder {
+  readonly pool: ProjectPool
+  readonly project: Project
+  readonly cycles: Cycles
 }
 
 /** What follows the stream: null if it is complete, or why the holder cannot send this increment. */
@@ -41,8 +66,7 @@ export function isBadIncrement(error: unknown): error is PoolError {
 
 /** Serves one request, but only to a replica that the record names. @throws ProjectError, PoolError, errors of the socket */
 export async function sendSnapshot(
-  pool: ProjectPool,
-  project: PooledProject,
+  holder: Holder,
   {
     replica,
     request,
@@ -50,26 +74,63 @@ export async function sendSnapshot(
   }: { readonly replica: string; readonly request: SnapshotRequest; readonly wire: Wire },
   signal: AbortSignal,
 ): Promise<void> {
-  const { node } = pool.host
+  const { pool, cycles } = holder
+  const { epoch, waitMs, wants, hasReceipt } = request
+  const askedAtMs = pool.host.now().uptimeMs
+  const isStandby = agreedRecord(holder, replica, request).standby.node === replica
+  if (waitMs !== undefined) {
+    if (!isStandby) throw unknownStandby(pool, replica)
+    if (!(await cycles.demand(Math.min(waitMs, ROUND_MS), pool.pauseMs ?? 0, signal)))
+      return wire.writeJson(FRAMES.result, null)
+  }
+  const waitedMs = Math.floor(pool.host.now().uptimeMs - askedAtMs)
+  const { cycle, offer } = await pool.alone(signal, async () => {
+    const project = agreedRecord(holder, replica, request)
+    const cycle = isStandby && hasReceipt && wants === undefined ? cycles.begin() : null
+    return { cycle, offer: await offerOf(pool, project, replica, request, signal) }
+  })
+  await wire.writeJson(FRAMES.result, { ...offer, waitedMs })
+  if (!request.has.includes(offer.name)) {
+    const write = async (chunk: Buffer): Promise<void> => {
+      await wire.write(FRAMES.data, chunk)
+      cycles.sent(chunk.length, isStandby)
+    }
+    await wire.writeJson(FRAMES.result, await stream(pool, offer, write, signal))
+  }
+  if (!hasReceipt) return
+  const { acknowledged } = (await wire.readJson()) as SnapshotReceipt
+  if (acknowledged === offer.name) cycle?.acknowledge({ replica, epoch })
+}
+
+function agreedRecord({ pool, project }: Holder, replica: string, request: SnapshotRequest): PooledProject {
   const isAgreed =
-    request.pool === pool.name && request.epoch === epochOf(project) && dataHolderOf(project) === node
-  if (!isAgreed || !replicasOf(project).includes(replica))
-    throw new ProjectError('PRJ_FAILED', `${node} does not know ${replica} as its standby`)
-  const offer = await pool.alone(signal, () => offerOf(pool, project, replica, request, signal))
-  await wire.writeJson(FRAMES.result, offer)
-  if (request.has.includes(offer.name)) return
-  let end: SnapshotEnd = null
+    request.pool === pool.name &&
+    request.epoch === epochOf(project) &&
+    dataHolderOf(project) === pool.host.node
+  if (isAgreed && isPooled(project) && replicasOf(project).includes(replica)) return project
+  throw unknownStandby(pool, replica)
+}
+
+function unknownStandby({ host }: ProjectPool, replica: string): ProjectError {
+  return new ProjectError('PRJ_FAILED', `${host.node} does not know ${replica} as its standby`)
+}
+
+async function stream(
+  pool: ProjectPool,
+  offer: SnapshotOffer,
+  write: (chunk: Buffer) => Promise<void>,
+  signal: AbortSignal,
+): Promise<SnapshotEnd> {
   pool.sending.add(offer)
   try {
-    for await (const chunk of pool.files.send(offer.name, offer.parent, signal))
-      await wire.write(FRAMES.data, chunk)
+    for await (const chunk of pool.files.send(offer.name, offer.parent, signal)) await write(chunk)
+    return null
   } catch (error) {
     if (!isBadIncrement(error)) throw error
-    end = { badIncrement: error.message }
+    return { badIncrement: error.message }
   } finally {
     pool.sending.delete(offer)
   }
-  await wire.writeJson(FRAMES.result, end)
 }
 
 async function offerOf(

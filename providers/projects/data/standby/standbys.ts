@@ -18,12 +18,12 @@ import type { DataLocations } from '../places.ts'
 import { isListed } from '../removal.ts'
 import type { PoolMoveAttempt } from './attempt.ts'
 import { poolsOf } from './found-pools.ts'
+import { HolderSockets, type HostDialer } from './holder-sockets.ts'
 import { deliver, lastSnapshotOf, type StandbyContact } from './last-writes.ts'
 import { openPool, type PoolOpening, requireStillHolder, type TakeoverWitnesses } from './opening.ts'
 import { PoolKeeper } from './pool-keeper.ts'
 import { type PoolHost, ProjectPool } from './project-pool.ts'
 import { neededIn } from './pruning.ts'
-import type { HostDialer } from './receiver.ts'
 import { type SnapshotRequest, sendSnapshot } from './sender.ts'
 import { ShutdownMarks } from './shutdown-marks.ts'
 import { POOL_STEPS } from './switch-target.ts'
@@ -46,6 +46,7 @@ export class Standbys {
   readonly shutdownMarks: ShutdownMarks
   readonly #host: PoolHost
   readonly #with: StandbysCollaborators
+  readonly #sockets: HolderSockets
   readonly #following: Loop
   readonly #sweeping: Loop
   /** The retired pools that this run of the agent has dealt with. */
@@ -57,6 +58,7 @@ export class Standbys {
   constructor(host: PoolHost, collaborators: StandbysCollaborators) {
     this.#host = host
     this.#with = collaborators
+    this.#sockets = new HolderSockets(collaborators.connect)
     this.shutdownMarks = new ShutdownMarks(host.node, collaborators)
     const failed = (err: unknown): void => host.log.debug({ err }, 'the pools cannot follow the records yet')
     const watch = (wake: () => void) => [collaborators.store.onChange(wake)]
@@ -75,6 +77,7 @@ export class Standbys {
     await this.#following.stop()
     await Promise.all([this.#sweeping.stop(), ...this.keepers.values().map((keeper) => keeper.stop())])
     this.keepers.clear()
+    this.#sockets.close()
     this.#isConfirmed = false
   }
 
@@ -198,17 +201,19 @@ export class Standbys {
     this.#with.onChange()
   }
 
-  /** Answers the one request of a replica's socket. Never rejects. */
+  /** Answers the requests of a replica's socket, one after the other. Never rejects. */
   async serve(replica: string, socket: Socket): Promise<void> {
     const wire = new Wire(socket)
     const closed = new AbortController()
     socket.once('close', () => closed.abort())
     try {
-      const request = fieldsOf(await wire.readJson()) as unknown as SnapshotRequest
-      const { pool, project } = this.keepers.get(request.project) ?? {}
-      if (pool === undefined || project === undefined || !isPooled(project))
-        throw new ProjectError('PRJ_FAILED', `${this.#host.node} has not opened the pool yet`)
-      await sendSnapshot(pool, project, { replica, request, wire }, closed.signal)
+      while (!(await wire.reader.hasEnded())) {
+        const request = fieldsOf(await wire.readJson()) as unknown as SnapshotRequest
+        const keeper = this.keepers.get(request.project)
+        if (keeper === undefined || !isPooled(keeper.project))
+          throw new ProjectError('PRJ_FAILED', `${this.#host.node} has not opened the pool yet`)
+        await sendSnapshot(keeper, { replica, request, wire }, closed.signal)
+      }
     } catch (error) {
       await wire.writeError(error).catch(() => {})
     } finally {
@@ -230,6 +235,7 @@ export class Standbys {
     }
     const keeper = new PoolKeeper(new ProjectPool(standby.pool, this.#host), project, {
       ...this.#with,
+      sockets: this.#sockets,
       hasCurrentStandby,
     })
     this.keepers.set(name, keeper)

@@ -86,7 +86,13 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       copy.name,
     )
   }
-  return { check: async () => progressOf('checked', ''), copy: () => pool.alone(signal, offer) }
+  return {
+    check: async () => progressOf('checked', ''),
+    copy() {
+      keeper.fence()
+      return pool.alone(signal, offer)
+    },
+  }
 }
 
 /** Keeps the present as a snapshot, and offers an older snapshot. */

@@ -1,0 +1,118 @@
+import type { Socket } from 'node:net'
+import { CodedError } from '../../../../runtime/errors.ts'
+import { FRAMES } from '../../../../runtime/framed-socket.ts'
+import { ROUND_MS } from '../../model/standby.ts'
+import { Wire } from '../move/wire.ts'
+import type { SnapshotOffer, SnapshotRequest } from './sender.ts'
+
+/** Opens a socket to a host, by its name. */
+export type HostDialer = (node: string, signal: AbortSignal) => Promise<Socket>
+
+interface HolderSocket {
+  readonly node: string
+  readonly socket: Socket
+  readonly wire: Wire
+}
+
+/** These limits are for each holder. Two hosts may have 64 sockets between them, for both directions and all purposes. */
+const SPARE_MAX = 4
+const OPEN_REQUESTS_MAX = 20
+const SPARE_MS = 2 * ROUND_MS
+
+/** The sockets on which this host asks for snapshots. All projects share them, because a handshake costs more than an idle round. */
+export class HolderSockets {
+  readonly #connect: HostDialer
+  /** The unused sockets, with the timers that close them. */
+  readonly #spare = new Map<HolderSocket, NodeJS.Timeout>()
+  readonly #openRequests = new Set<{ readonly node: string }>()
+
+  constructor(connect: HostDialer) {
+    this.#connect = connect
+  }
+
+  /** Tells whether one more request may stay open at a holder. */
+  mayWaitAt(node: string): boolean {
+    return [...this.#openRequests].filter((each) => each.node === node).length < OPEN_REQUESTS_MAX
+  }
+
+  /** Makes a request, and lets `take` finish the exchange. Returns null if the holder offers nothing. @throws as `Wire` and `take` */
+  async ask<T>(
+    node: string,
+    request: SnapshotRequest,
+    signal: AbortSignal,
+    take: (offer: SnapshotOffer, wire: Wire) => Promise<T>,
+  ): Promise<T | null> {
+    const open = { node }
+    if (request.waitMs) this.#openRequests.add(open)
+    try {
+      const { used, offer } = await this.#offered(node, request, signal)
+      const result = offer && (await closingOnFailure(used, signal, () => take(offer, used.wire)))
+      if (offer === null || offer.waitedMs !== undefined) this.#keep(used)
+      else used.socket.destroy()
+      return result
+    } finally {
+      this.#openRequests.delete(open)
+    }
+  }
+
+  /** Closes the unused sockets. */
+  close(): void {
+    for (const each of this.#spare.keys()) this.#withdraw(each).socket.destroy()
+  }
+
+  async #offered(
+    node: string,
+    request: SnapshotRequest,
+    signal: AbortSignal,
+  ): Promise<{ readonly used: HolderSocket; readonly offer: SnapshotOffer | null }> {
+    const askOn = (used: HolderSocket) =>
+      closingOnFailure(used, signal, async () => {
+        await used.wire.writeJson(FRAMES.request, request)
+        return { used, offer: (await used.wire.readJson()) as SnapshotOffer | null }
+      })
+    const spare = this.#spareTo(node).at(-1)
+    try {
+      if (spare !== undefined) return await askOn(this.#withdraw(spare))
+    } catch (error) {
+      // Unless the holder has answered with an error, the socket may have ended while it was unused.
+      if (signal.aborted || error instanceof CodedError) throw error
+      for (const each of this.#spareTo(node)) this.#withdraw(each).socket.destroy()
+    }
+    const socket = await this.#connect(node, signal)
+    return askOn({ node, socket, wire: new Wire(socket) })
+  }
+
+  #spareTo(node: string): HolderSocket[] {
+    return [...this.#spare.keys()].filter((each) => each.node === node)
+  }
+
+  #keep(used: HolderSocket): void {
+    if (this.#spareTo(used.node).length >= SPARE_MAX) used.socket.destroy()
+    else this.#spare.set(used, setTimeout(() => this.#withdraw(used).socket.destroy(), SPARE_MS).unref())
+  }
+
+  #withdraw(spare: HolderSocket): HolderSocket {
+    clearTimeout(this.#spare.get(spare))
+    this.#spare.delete(spare)
+    return spare
+  }
+}
+
+/** Runs `work`, and destroys the socket if that fails or the signal aborts meanwhile. */
+async function closingOnFailure<T>(
+  { socket }: HolderSocket,
+  signal: AbortSignal,
+  work: () => Promise<T>,
+): Promise<T> {
+  const close = (): void => void socket.destroy()
+  signal.addEventListener('abort', close)
+  try {
+    signal.throwIfAborted()
+    return await work()
+  } catch (error) {
+    close()
+    throw signal.aborted ? signal.reason : error
+  } finally {
+    signal.removeEventListener('abort', close)
+  }
+}
