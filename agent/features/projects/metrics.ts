@@ -106,6 +106,15 @@ export function setUpPoolMetrics(
         return [...series]
       },
     )
+  group.readGauges(
+    'writes_state',
+    'Projects with `--confirm-writes` that this host holds: `confirming`, `stalled`, `alone` or `catching-up`. With access control the label `project` is empty, and the value is the sum.',
+    ['project', 'state'],
+    () =>
+      [...ownPools()].flatMap(([project, { writes }]): Series[] =>
+        writes ? [[host.isAccessOff() ? project : '', writes, 1]] : [],
+      ),
+  )
   add(
     'standby_age_seconds',
     'Age of the standby copy on this host.',

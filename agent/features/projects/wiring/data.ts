@@ -85,7 +85,7 @@ export function setUpData(
     )
     return { ...found, ...(failures.length > 0 && { failures: Object.fromEntries(failures) }) }
   }
-  const own = engine && ownDataModule().setUpOwnData(host, store, engine, REPORT, restores)
+  const own = engine && ownDataModule().setUpOwnData(host, store, engine, REPORT, restores, clusterOf)
   return {
     own: own ?? null,
     pools: new ClusterPools(host),

@@ -18,6 +18,7 @@ import { Storage } from '../../../../providers/projects/data/storage.ts'
 import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
 import { hasPools } from '../../../../providers/projects/model/pooled.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
@@ -62,6 +63,7 @@ export function setUpOwnData(
   engine: DockerEngine,
   report: string,
   restores: DataHost['restores'],
+  clusterOf: () => Cluster,
 ): OwnProjectData {
   const { node, log } = host
   const dataDir = () => host.options().dataDir
@@ -120,11 +122,13 @@ export function setUpOwnData(
       ownPoolsModule().startOwnPools(host, {
         store,
         engine,
+        clusterOf,
         data: own,
         connect: dialerOf(host, ROUNDS_PURPOSE),
       }),
   })
   const standbys = () => pools().standbys
+  host.views.writeConfirmer = { confirm: (project, signal) => pools().confirmers.confirm(project, signal) }
   const survey = async (question: SurveyQuestion, signal: AbortSignal): Promise<HostSurvey> =>
     pools().withPools(await surveyHost(own, question, signal), question.name, signal)
   host.reports.offer(report, (question, _from, signal) =>
@@ -179,8 +183,11 @@ export function setUpOwnData(
     ownPools: () =>
       new Map(
         peek()
-          ?.standbys.keepers.entries()
-          .flatMap(([name, { status }]) => (status ? [[name, status] as const] : [])),
+          ?.standbys.keepers.keys()
+          .flatMap((name) => {
+            const status = pools().statusOf(name)
+            return status ? [[name, status] as const] : []
+          }),
       ),
   }
 }

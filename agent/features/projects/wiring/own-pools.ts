@@ -1,15 +1,18 @@
 import { join } from 'node:path'
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
 import { HostPools } from '../../../../providers/pools/host-pools.ts'
+import { Confirmers } from '../../../../providers/projects/data/confirmation/confirmers.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { withPools } from '../../../../providers/projects/data/standby/found-pools.ts'
 import type { HostDialer } from '../../../../providers/projects/data/standby/holder-sockets.ts'
 import type { PoolHost } from '../../../../providers/projects/data/standby/project-pool.ts'
 import { sightItems } from '../../../../providers/projects/data/standby/sighting.ts'
 import { Standbys } from '../../../../providers/projects/data/standby/standbys.ts'
+import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { reportingOf } from '../../../../providers/projects/runner/reporting.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { bootIdOf } from '../../../../runtime/boot-id.ts'
 import type { Host } from '../../../contract/host.ts'
 import { ClusterPools, type PoolQuestion } from './pools.ts'
@@ -17,7 +20,9 @@ import { ClusterPools, type PoolQuestion } from './pools.ts'
 /** The pools of this host, at work. */
 export interface OwnPools {
   readonly standbys: Standbys
+  readonly confirmers: Confirmers
   readonly host: PoolHost
+  statusOf(project: string): PoolStatus | null | undefined
   answer(question: PoolQuestion, signal: AbortSignal): unknown
   withPools(survey: HostSurvey, project: string, signal: AbortSignal): Promise<HostSurvey>
   stop(): Promise<void>
@@ -28,13 +33,17 @@ interface OwnPoolsCollaborators {
   readonly engine: DockerEngine
   readonly data: DataHost
   readonly connect: HostDialer
+  readonly clusterOf: () => Cluster
 }
 
 /** An agent has found the living members within this time after its start. */
 const JOINING_SECONDS = 20
 
 /** Starts to keep this host's pools as the records say. */
-export function startOwnPools(host: Host, { store, engine, data, connect }: OwnPoolsCollaborators): OwnPools {
+export function startOwnPools(
+  host: Host,
+  { store, engine, data, connect, clusterOf }: OwnPoolsCollaborators,
+): OwnPools {
   const { node, client, clock, log } = host
   const folder = host.config().dataDir
   const pools = new HostPools(
@@ -68,8 +77,19 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
   })
   standbys.start()
   reporting.start()
+  const confirmers = new Confirmers({
+    ...{ node, store, clusterOf, log },
+    onMembers: (listener) => host.membership.onChange(listener),
+    keeperOf: (project) => standbys.keepers.get(project),
+    now: () => own.now().uptimeMs,
+    timers: clock,
+  })
+  const statusOf: OwnPools['statusOf'] = (project) => {
+    const [status, writes] = [standbys.keepers.get(project)?.status, confirmers.stateOf(project)]
+    return status && writes ? { ...status, writes } : status
+  }
   return {
-    standbys,
+    ...{ standbys, confirmers, statusOf },
     host: own,
     answer(question, signal) {
       switch (question.kind) {
@@ -81,7 +101,7 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
           return pools.measure(question.places, signal)
         case 'status':
           if (question.isUrgent) standbys.keepers.get(question.project)?.hurry()
-          return standbys.keepers.get(question.project)?.status
+          return statusOf(question.project)
         case 'epoch':
           return standbys.keepers.get(question.project)?.report?.newestEpoch
         case 'age':
@@ -98,7 +118,7 @@ export function startOwnPools(host: Host, { store, engine, data, connect }: OwnP
     },
     withPools: (survey, project, signal) => withPools(survey, own, project, signal),
     async stop() {
-      await Promise.all([reporting.stop(), standbys.stop()])
+      await Promise.all([confirmers.stop(), reporting.stop(), standbys.stop()])
       await pools.stop()
     },
   }

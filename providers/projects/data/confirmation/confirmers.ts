@@ -1,0 +1,50 @@
+import { ProjectError } from '../../model/errors.ts'
+import type { LocalWritesState } from '../../model/standby.ts'
+import { type ConfirmerCollaborators, ProjectConfirmer } from './project-confirmer.ts'
+import { confirmsOn } from './rules.ts'
+
+/** The gate's `WriteConfirmer` for all projects of this host. `held-writes.ts` has the state machine. */
+export class Confirmers {
+  readonly #with: ConfirmerCollaborators
+  readonly #byProject = new Map<string, ProjectConfirmer>()
+  readonly #unsubscribe: () => void
+  #isStopped = false
+
+  constructor(collaborators: ConfirmerCollaborators) {
+    this.#with = collaborators
+    this.#unsubscribe = collaborators.store.onChange(() => this.#follow())
+    this.#follow()
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#unsubscribe()
+    await Promise.all(this.#byProject.values().map((each) => each.stop()))
+  }
+
+  /** Resolves once all that a project has written so far may be acknowledged. @throws ProjectError `PRJ_FAILED`, the reason of the signal */
+  async confirm(project: string, signal: AbortSignal): Promise<void> {
+    if (this.#isStopped) throw new ProjectError('PRJ_FAILED', 'the agent is stopping')
+    await this.#of(project).confirm(signal)
+  }
+
+  /** Returns the state of a project with `--confirm-writes` that this host holds; otherwise undefined. */
+  stateOf(project: string): LocalWritesState | undefined {
+    return this.#byProject.get(project)?.held.state
+  }
+
+  #of(project: string): ProjectConfirmer {
+    return this.#byProject.getOrInsertComputed(project, () => new ProjectConfirmer(project, this.#with))
+  }
+
+  #follow(): void {
+    const { node, store } = this.#with
+    for (const project of store.projects.values.values())
+      if (confirmsOn(project, node)) this.#of(project.name)
+    for (const [name, confirmer] of this.#byProject) {
+      if (store.projects.values.has(name) || confirmer.held.isWaiting) continue
+      this.#byProject.delete(name)
+      void confirmer.stop()
+    }
+  }
+}

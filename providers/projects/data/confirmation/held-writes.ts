@@ -1,0 +1,216 @@
+/*
+ * The holder's state machine for `--confirm-writes`. It does no I/O: `project-confirmer.ts` connects it to the cluster, and the simulator to a model.
+ *
+ * It keeps one invariant: while the record says `confirming`, the standby has every write whose answer was released.
+ * - It acts only on records that it has read from a leader, and never on the result of its own write.
+ * - It writes `confirming` only over a record that says `catching-up`, by compare-and-set on that record's index. So once a leader has
+ *   shown `alone`, no `confirming` that is still in flight can commit, even if an earlier run of the agent has sent it.
+ * - Before that, the standby has acknowledged a cycle that was requested after that very record was read.
+ */
+
+import type { Versioned } from '../../../../consensus/records/record.ts'
+import { epochOf, isBeingTakenOver, isPooled, type PooledProject, withStandby } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { type LocalWritesState, ROUND_MS, type WritesState } from '../../model/standby.ts'
+import type { Cluster } from '../../schedule/cluster.ts'
+import type { SecuredCopy } from '../standby/cycles.ts'
+import {
+  conditionOfStandby,
+  confirmsOn,
+  hasHandedOver,
+  isGated,
+  needsTakeover,
+  type Treatment,
+  treatmentOf,
+} from './rules.ts'
+
+/** How long a doubtful standby may show no progress. A standby that returns must also complete a cycle within this time. */
+export const STALL_MS = 5_000
+/**
+ * How long an answer waits for a standby that seems well. It is below the time after which the gate gives an answer up, and above the
+ * time in which the holder notices that its own Docker or disk is at fault.
+ */
+export const WAIT_MS_MAX = 20_000
+
+interface HeldWritesCollaborators {
+  /** Monotonic milliseconds. */
+  readonly now: () => number
+  /** As `Cycles.progressAtMs`. */
+  readonly progressAtMs: () => number
+  /** As `Cycles.secured`, and never calls `done` at once. Returns the function that withdraws the request; null if the pool is not open. */
+  readonly secure: (project: PooledProject, done: (copy: SecuredCopy) => void) => (() => void) | null
+  /** `step` may have something to write. */
+  readonly onChange: () => void
+}
+
+/** An answer, or a cycle that the holder has requested for itself. */
+interface Wait {
+  readonly sinceMs: number
+  readonly end: (isSecured: boolean) => void
+  /** Null while no cycle is requested. */
+  withdraw: (() => void) | null
+}
+
+/** A record to write, if the stored one still has this index. */
+export interface WritesChange {
+  readonly next: PooledProject
+  readonly index: number
+}
+
+/** Decides when the answers of one project may leave this host, and when its record changes. */
+export class HeldWrites {
+  readonly #node: string
+  readonly #with: HeldWritesCollaborators
+  /** Oldest first. */
+  readonly #waits = new Set<Wait>()
+  #project: Project | null = null
+  #index = -1
+  #treatment: Treatment = 'wait'
+  #firstSeenAtMs = Number.POSITIVE_INFINITY
+  #doubtfulSinceMs = Number.POSITIVE_INFINITY
+  /** The holder's own cycle, which tries the standby in `alone` and brings it all earlier writes in `catching-up`. */
+  #trial: Wait | 'passed' | null = null
+  #nextTrialAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(node: string, collaborators: HeldWritesCollaborators) {
+    this.#node = node
+    this.#with = collaborators
+  }
+
+  /** Undefined unless this host is the holder of a project with the option, or has not read the record yet. */
+  get state(): LocalWritesState | undefined {
+    if (this.#index < 0) return 'stalled'
+    if (!confirmsOn(this.#project, this.#node)) return undefined
+    const isStalled = this.#treatment === 'wait' && this.#isSilentSince(this.#waitingSinceMs)
+    return isStalled ? 'stalled' : this.#project.standby.writes
+  }
+
+  /** Whether the passing of time alone can give `step` something to do. */
+  get isWaiting(): boolean {
+    const isInDoubt = this.#treatment === 'wait' && Number.isFinite(this.#doubtfulSinceMs)
+    return this.#waits.size > 0 || isInDoubt || Number.isFinite(this.#nextTrialAtMs)
+  }
+
+  /** Calls `end` with whether all earlier writes may be acknowledged. Returns the function by which the caller gives up. */
+  hold(end: (isConfirmed: boolean) => void): () => void {
+    if (this.#treatment !== 'wait') {
+      end(this.#treatment === 'pass')
+      return () => {}
+    }
+    const wait = this.#begin(end)
+    // The oldest wait stays, or clients that give up early would hide a stall.
+    return () => {
+      if (wait !== this.#oldest) this.#drop(wait)
+    }
+  }
+
+  /** Accepts the result of a read from a leader. That read must have begun after the last call. */
+  see({ value: project, index }: Versioned<Project>): void {
+    const before = this.#project
+    this.#firstSeenAtMs = Math.min(this.#firstSeenAtMs, this.#with.now())
+    if (index !== this.#index) this.#forgetTrial()
+    this.#project = project
+    this.#index = index
+    this.#treatment = treatmentOf(project, this.#node)
+    const hasOtherData =
+      before !== null && dataOf(before) !== dataOf(project) && !hasHandedOver(project, this.#node)
+    for (const wait of this.#waits) {
+      if (wait === this.#trial) continue
+      if (hasOtherData || this.#treatment !== 'wait')
+        this.#end(wait, !hasOtherData && this.#treatment === 'pass')
+    }
+  }
+
+  /** Requests the cycles that are missing, and returns what to write now. Read the record after each attempt, whatever its result. */
+  step(cluster: Cluster): WritesChange | null {
+    const project = this.#project
+    if (this.#with.now() >= this.#nextTrialAtMs) this.#nextTrialAtMs = Number.NEGATIVE_INFINITY
+    for (const wait of this.#waits) this.#request(wait)
+    if (!confirmsOn(project, this.#node) || isBeingTakenOver(project)) return null
+    const writes = this.#nextState(project, cluster)
+    return writes === null ? null : { next: withStandby(project, { writes }), index: this.#index }
+  }
+
+  /** Refuses all answers that wait. */
+  close(): void {
+    this.#treatment = 'refused'
+    this.#forgetTrial()
+    for (const wait of this.#waits) this.#end(wait, false)
+  }
+
+  #nextState(project: PooledProject, cluster: Cluster): WritesState | null {
+    const [{ writes }, nowMs] = [project.standby, this.#with.now()]
+    const condition = conditionOfStandby(project, cluster)
+    this.#doubtfulSinceMs =
+      condition === 'well' ? Number.POSITIVE_INFINITY : Math.min(this.#doubtfulSinceMs, nowMs)
+    const isLost =
+      condition === 'leaving' ||
+      (condition === 'doubtful' &&
+        this.#isSilentSince(Math.min(this.#doubtfulSinceMs, this.#waitingSinceMs))) ||
+      nowMs - this.#waitingSinceMs >= WAIT_MS_MAX
+    if (writes !== 'alone' && isLost) return needsTakeover(project, cluster) ? null : 'alone'
+    if (writes === 'confirming') return null
+    if (condition !== 'well' || !isGated(project, cluster)) this.#forgetTrial()
+    else if (this.#trial === 'passed') return writes === 'alone' ? 'catching-up' : 'confirming'
+    else if (nowMs >= this.#nextTrialAtMs) this.#trial ??= this.#begin(() => this.#judgeTrial(nowMs))
+    return null
+  }
+
+  /** A standby must be much faster to return than to stay, so that a slow one does not come and go. */
+  #judgeTrial(begunAtMs: number): void {
+    const nowMs = this.#with.now()
+    const isTooSlow = this.#treatment === 'pass' && nowMs - begunAtMs >= STALL_MS
+    this.#trial = isTooSlow ? null : 'passed'
+    if (isTooSlow) this.#nextTrialAtMs = nowMs + ROUND_MS
+    this.#with.onChange()
+  }
+
+  #forgetTrial(): void {
+    if (this.#trial !== null && this.#trial !== 'passed') this.#drop(this.#trial)
+    this.#trial = null
+  }
+
+  get #oldest(): Wait | undefined {
+    return this.#waits.values().next().value
+  }
+
+  /** The time before the first record does not count, because the standby could not be asked. */
+  get #waitingSinceMs(): number {
+    return Math.max(this.#oldest?.sinceMs ?? Number.POSITIVE_INFINITY, this.#firstSeenAtMs)
+  }
+
+  #isSilentSince(sinceMs: number): boolean {
+    return this.#with.now() - Math.max(sinceMs, this.#with.progressAtMs()) >= STALL_MS
+  }
+
+  #begin(end: Wait['end']): Wait {
+    const wait: Wait = { sinceMs: this.#with.now(), end, withdraw: null }
+    this.#waits.add(wait)
+    this.#request(wait)
+    return wait
+  }
+
+  #request(wait: Wait): void {
+    if (this.#project === null || !isPooled(this.#project)) return
+    wait.withdraw ??= this.#with.secure(this.#project, ({ replica, epoch }) => {
+      const project = this.#project
+      wait.withdraw = null
+      // The pool follows the record by itself, and may know another standby.
+      if (replica === project?.standby?.node && epoch === epochOf(project)) this.#end(wait, true)
+    })
+  }
+
+  #end(wait: Wait, isSecured: boolean): void {
+    if (this.#drop(wait)) wait.end(isSecured)
+  }
+
+  #drop(wait: Wait): boolean {
+    wait.withdraw?.()
+    return this.#waits.delete(wait)
+  }
+}
+
+/** Returns a text that changes when a project leaves the subvolume that its containers have written to. */
+function dataOf(project: Project | null): string {
+  return project !== null && isPooled(project) ? `${project.standby.pool} ${epochOf(project)}` : ''
+}

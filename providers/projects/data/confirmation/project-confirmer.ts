@@ -1,0 +1,117 @@
+import type { Logger } from 'pino'
+import type { Timers } from '../../../../runtime/clock.ts'
+import { Loop } from '../../../../runtime/loop.ts'
+import { abortable } from '../../../../runtime/wait.ts'
+import { ProjectError } from '../../model/errors.ts'
+import type { PooledProject } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import type { ProjectStore } from '../../model/store.ts'
+import type { Cluster } from '../../schedule/cluster.ts'
+import type { Cycles, SecuredCopy } from '../standby/cycles.ts'
+import { HeldWrites } from './held-writes.ts'
+
+/** What the confirmation of writes needs of this host. */
+export interface ConfirmerCollaborators {
+  readonly node: string
+  readonly store: Pick<ProjectStore, 'projects' | 'onChange'>
+  readonly clusterOf: () => Cluster
+  /** Subscribes to changes of the members. Returns the function that ends the subscription. */
+  readonly onMembers: (listener: () => void) => () => void
+  /** Returns the `PoolKeeper` of a project; undefined until its pool is open. */
+  readonly keeperOf: (
+    project: string,
+  ) =>
+    | { readonly pool: { readonly name: string }; readonly cycles: Pick<Cycles, 'secured' | 'progressAtMs'> }
+    | undefined
+  /** The clock of `Cycles.progressAtMs`. */
+  readonly now: () => number
+  readonly timers: Timers
+  readonly log: Logger
+}
+
+const LOOK_MS = 250
+/** A leader that has died answers nothing, and its successor should be asked before the gate gives up. */
+const CALL_MS = 3_000
+
+/** Runs the `HeldWrites` of one project: it reads the record from a leader after each change, and commits the changes of state. */
+export class ProjectConfirmer {
+  readonly held: HeldWrites
+  readonly #name: string
+  readonly #with: ConfirmerCollaborators
+  readonly #loop: Loop
+  /** What the store had when the last read began; null if a read is due anyway. */
+  #readAt: Project | undefined | null = null
+  #isLooking = false
+
+  constructor(name: string, collaborators: ConfirmerCollaborators) {
+    const { node, store, onMembers, keeperOf, now, timers, log } = collaborators
+    this.#name = name
+    this.#with = collaborators
+    this.#loop = new Loop(
+      { retryMs: LOOK_MS },
+      {
+        timers,
+        step: (signal) => this.#step(signal),
+        failed: (err) =>
+          log.debug({ err, project: name }, 'the state of confirmed writes cannot be read or written yet'),
+        watch: (wake) => [store.onChange(wake), onMembers(wake)],
+      },
+    )
+    this.held = new HeldWrites(node, {
+      now,
+      progressAtMs: () => keeperOf(name)?.cycles.progressAtMs ?? Number.NEGATIVE_INFINITY,
+      secure: (project, done) => this.#secure(project, done),
+      onChange: this.#loop.wake,
+    })
+    this.#loop.start()
+  }
+
+  async stop(): Promise<void> {
+    await this.#loop.stop()
+    this.held.close()
+  }
+
+  /** As `WriteConfirmer.confirm`. @throws ProjectError `PRJ_FAILED`, the reason of the signal */
+  async confirm(signal: AbortSignal): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<boolean>()
+    const giveUp = this.held.hold(resolve)
+    if (!this.#isLooking && this.held.isWaiting) this.#loop.wake()
+    if (!(await abortable(promise, signal).finally(giveUp)))
+      throw new ProjectError('PRJ_FAILED', `"${this.#name}" may continue without this write`)
+  }
+
+  async #step(signal: AbortSignal): Promise<number> {
+    const { store, clusterOf, log } = this.#with
+    const [record, stored] = [store.projects.at(this.#name), store.projects.values.get(this.#name)]
+    const call = { signal, timeoutMs: CALL_MS }
+    this.#isLooking = true
+    if (stored !== this.#readAt) {
+      const read = await record.read('consistent', call)
+      if (read.value === null && read.index > 0)
+        throw new ProjectError('PRJ_FAILED', 'the record cannot be decoded')
+      this.held.see(read)
+      this.#readAt = stored
+    }
+    const change = this.held.step(clusterOf())
+    if (change === null) {
+      this.#isLooking = this.held.isWaiting
+      return this.#isLooking ? LOOK_MS : Number.POSITIVE_INFINITY
+    }
+    this.#readAt = null
+    if (await record.write(change.next, call, change.index)) {
+      const { writes, node: standby } = change.next.standby
+      const fields = { project: this.#name, standby, writes }
+      if (writes === 'alone') log.warn(fields, 'writes are acknowledged without the standby')
+      if (writes === 'confirming') log.info(fields, 'writes are confirmed by the standby')
+    }
+    return 0
+  }
+
+  #secure({ standby }: PooledProject, done: (copy: SecuredCopy) => void): (() => void) | null {
+    const keeper = this.#with.keeperOf(this.#name)
+    if (keeper?.pool.name !== standby.pool) return null
+    const request = new AbortController()
+    keeper.cycles.secured(request.signal).then(done, () => {})
+    return () => request.abort()
+  }
+}

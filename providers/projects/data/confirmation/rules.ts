@@ -1,0 +1,62 @@
+/* What a record and the cluster mean for the answers that a host holds. `held-writes.ts` acts on it. */
+
+import { dataHolderOf, epochOf, isBeingTakenOver, isPooled, type PooledProject } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { copiesOf, isRemoved } from '../../model/record.ts'
+import { type Cluster, currentReport, nodeOf, sicknessOf } from '../../schedule/cluster.ts'
+import { poolReportOf } from '../../schedule/standby/choosing.ts'
+
+/** An answer may `pass` at once, must `wait` for the standby, or is `refused` because the project continues without its write. */
+export type Treatment = 'pass' | 'wait' | 'refused'
+
+/** Returns what a host does with answers under a record that a leader has confirmed. Null stands for no record. */
+export function treatmentOf(project: Project | null, node: string): Treatment {
+  if (project === null || project.homes.length === 0 || hasHandedOver(project, node)) return 'pass'
+  if (!project.homes.some((home) => home.node === node)) return 'refused'
+  if (isBeingTakenOver(project)) return 'wait'
+  const { writes = 'alone' } = project.standby ?? {}
+  return writes === 'alone' ? 'pass' : 'wait'
+}
+
+/** Tells whether a host has just switched over. Its last snapshot was created after the containers had stopped, and so has all writes. */
+export function hasHandedOver(project: Project | null, node: string): boolean {
+  const { kind, step, from } = project?.move ?? {}
+  return kind === 'switchover' && step === 'starting' && from === node
+}
+
+/** Tells whether a host is the holder of a project with `--confirm-writes`. */
+export function confirmsOn(project: Project | null | undefined, node: string): project is PooledProject {
+  return project?.standby?.writes !== undefined && isPooled(project) && dataHolderOf(project) === node
+}
+
+/** Tells whether the holder has replaced all containers from before the option, and every Traefik knows the new ones. */
+export function isGated(project: PooledProject, cluster: Cluster): boolean {
+  const [copy] = copiesOf(project)
+  if (copy?.holdsAnswers !== true || copy.version === null) return false
+  const state = currentReport(project, copy, cluster)?.state
+  return state === 'ready' || state === 'sick'
+}
+
+/** Judges the standby: it is `well`, `doubtful` while it is silent or lags, or `leaving` if no confirmation can be expected of it. */
+export function conditionOfStandby(
+  project: PooledProject,
+  cluster: Cluster,
+): 'well' | 'doubtful' | 'leaving' {
+  const { node } = project.standby
+  const { isAlive, isShuttingDown, hasLeft } = nodeOf(cluster, node ?? '') ?? {}
+  if (node === null || isShuttingDown || hasLeft || isRemoved(project)) return 'leaving'
+  return isAlive && poolReportOf(project, node, cluster)?.currentEpoch === epochOf(project)
+    ? 'well'
+    : 'doubtful'
+}
+
+/** Tells whether the holder's own Docker or disk fails, and the remedy is a takeover, which `alone` would rule out. */
+export function needsTakeover(project: PooledProject, cluster: Cluster): boolean {
+  const { state, writes, node } = project.standby
+  const sickness = sicknessOf(project, dataHolderOf(project), cluster)
+  if (sickness === undefined || state !== 'armed' || writes !== 'confirming') return false
+  // A read-only pool takes no write that could be acknowledged.
+  if (sickness.cause === 'disk') return true
+  if (sickness.stage === 'waiting') return nodeOf(cluster, node ?? '')?.isAlive === true
+  return sickness.stage !== 'no-successor' && sickness.stage !== 'unproven'
+}
