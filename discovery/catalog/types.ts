@@ -51,8 +51,8 @@ export interface Tunnel {
   readonly port: number
   /** Only for a port with an HTTP route. A connection to this port goes to an equal copy if this one cannot be connected. */
   readonly retryPort?: number
-  /** Why others cannot connect directly; with `encryption` they could. Readers must expect words of later releases. */
-  readonly why: 'unpublished' | 'nat' | 'encryption' | (string & {})
+  /** Why others cannot connect directly; with `encryption` they could, and with `gate` they must not. Readers must expect words of later releases. */
+  readonly why: 'unpublished' | 'nat' | 'encryption' | 'gate' | (string & {})
 }
 
 /** Where an instance comes from. Absent if it was registered through the API. */

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { type AgentListener, mayReachAgent } from '../../discovery/agent-listeners.ts'
 import type { NodeRecord, ServiceInstance } from '../../discovery/catalog/types.ts'
 import { formatHostPort, type HostPort } from '../../discovery/host-port.ts'
@@ -43,6 +44,7 @@ export class Connector {
 
   /**
    * @param node where the copy runs
+   * @param wrap returns the stream that clients are joined to in place of the socket
    * @throws ReachError `RCH_BUSY`, `RCH_FORBIDDEN`, `RCH_REFUSED` or `RCH_UNREACHABLE`; the reason of the signal
    */
   async connect(
@@ -50,6 +52,7 @@ export class Connector {
     target: HostPort,
     node: NodeRecord,
     signal: AbortSignal,
+    wrap?: (socket: Socket) => Duplex,
   ): Promise<Upstream> {
     signal.throwIfAborted()
     // Traefik may be the client, and a label may have chosen the address and the port.
@@ -80,7 +83,7 @@ export class Connector {
       throw new ReachError(code === 'ECONNREFUSED' ? 'RCH_REFUSED' : 'RCH_UNREACHABLE', message, { cause })
     }
     return this.#traffic.upstream(
-      socket,
+      wrap?.(socket) ?? socket,
       bytesPerSecond === null ? undefined : this.#throttle(use, bytesPerSecond),
     )
   }

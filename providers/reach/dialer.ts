@@ -13,8 +13,9 @@ import type { ReachMetrics } from './metrics.ts'
 import type { ReachOptions } from './options.ts'
 import type { CarriedTraffic, Upstream } from './traffic.ts'
 import type { Carriers } from './tunnels/carriers.ts'
+import { openPorts } from './tunnels/ports.ts'
 import type { TunnelRequest, TunnelServer } from './tunnels/tunnel-server.ts'
-import { mayConnect } from './wishes.ts'
+import { mayConnect, NO_GATE } from './wishes.ts'
 
 /** What a dial needs to know of an instance. */
 export type ServiceCopy = Pick<CatalogInstance, 'node' | 'service'>
@@ -49,6 +50,12 @@ LOOPBACK.addAddress('::1', 'ipv6')
 export function wayTo({ node, service }: ServiceCopy, containerPort = mainPort(service)): PathToCopy {
   const tunnel = service.tunnels?.find((each) => each.containerPort === containerPort)
   if (tunnel !== undefined) return { kind: 'tunnel', tunnel }
+  if (
+    openPorts(service, mainPort(service), false).some(
+      ({ port, isGated }) => isGated && port === containerPort,
+    )
+  )
+    return { kind: 'none', why: NO_GATE }
   const host = service.address || node.record.address
   if (service.endpoints === undefined && containerPort > 0)
     return { kind: 'direct', host, port: containerPort }

@@ -1,8 +1,15 @@
-import type { Counter, Gauge, Registry } from 'prom-client'
+import type { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { Timers } from '../../runtime/clock.ts'
 import { MetricGroup } from '../../runtime/metrics.ts'
 import { codeOf } from './errors.ts'
 import type { TrafficUsage } from './usage.ts'
+
+/** The metrics of held answers, by project. */
+export interface GateMetrics {
+  readonly heldSeconds: Histogram
+  readonly held: Gauge<'project'>
+  readonly givenUp: Counter<'project' | 'reason'>
+}
 
 /** The metrics of carried connections. The usage is read at each scrape, so carrying a chunk calls no metrics code. */
 export class ReachMetrics {
@@ -10,6 +17,7 @@ export class ReachMetrics {
   readonly carriers: Gauge
   readonly ends: Counter<'how'>
   readonly retries: Counter
+  readonly gate: GateMetrics
   readonly #attempts: Counter<'side' | 'result'>
   readonly #connectSeconds: ReturnType<MetricGroup['histogram']>
 
@@ -47,6 +55,22 @@ export class ReachMetrics {
       'how',
     ])
     this.retries = group.counter('retries_total', 'Connections of Traefik that went to an equal copy.')
+    this.gate = {
+      heldSeconds: group.histogram(
+        'gate_held_seconds',
+        'Time for which an answer, or a batch of a long one, has waited for the confirmation of its writes.',
+        [0.005, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 30],
+        ['project'],
+      ),
+      held: group.gauge('gate_held_answers', 'Answers that wait for the confirmation of their writes.', [
+        'project',
+      ]),
+      givenUp: group.counter(
+        'gate_given_up_total',
+        'Held answers that were not sent: `timeout`, `refused` if the writes could not be confirmed, or `busy` if too many were held.',
+        ['project', 'reason'],
+      ),
+    }
     this.#attempts = group.counter(
       'attempts_total',
       'Attempts to connect a copy, as `caller` or as `owner`: `ok`, `unknown`, `refused`, `busy`, `forbidden` or `unreachable`.',

@@ -28,6 +28,7 @@
  * 4. The owner checks the request against its record (`tunnels/tunnel-server.ts`) and connects to the program, within the quotas
  *    of the service (`connector.ts`).
  * 5. Only then do both agents forward bytes (`bytes/splice.ts`). Framing and flow control are also in `bytes/`.
+ * 6. If the container's project confirms writes, the owner holds the answers to writing HTTP requests (`gate/gate.ts`).
  *
  * A connection to an `any` address
  *
@@ -57,6 +58,7 @@ import { Connector } from './connector.ts'
 import { CopyDialer, type ServiceCopy } from './dialer.ts'
 import type { Forwarding } from './forwarding/forwarding.ts'
 import type { ProjectPorts } from './forwarding/types.ts'
+import type { WriteConfirmer } from './gate/types.ts'
 import { HostBridges } from './host-bridges.ts'
 import { type ContainerCheck, LocalListeners } from './listeners.ts'
 import { ReachMetrics } from './metrics.ts'
@@ -92,6 +94,8 @@ export interface ReachCollaborators {
   readonly containerPlace: (instance: string, containerPort: number) => HostPort | null
   /** Hears of each connection that the tunnel at this `ip:port` leads to another copy than its own. */
   readonly onFallback?: (address: string, copy: ServiceCopy) => void
+  /** Returns what releases the answers that the gate holds. Without it, no write is acknowledged. */
+  readonly confirmer?: () => WriteConfirmer | undefined
   readonly admitsContainer: ContainerCheck
   readonly agentListeners: () => readonly AgentListener[]
   readonly clock: Timers

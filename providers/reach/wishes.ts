@@ -21,6 +21,9 @@ export interface ReachWishes {
 /** Puts the plain HTTP routes of a container behind the gate (`gate/gate.ts`). Its value names the project that confirms the writes. */
 export const GATE_LABEL = 'constellation.project.confirm-writes'
 
+/** Why a port of such a container cannot be used while it lacks its tunnel. */
+export const NO_GATE = 'its project confirms writes, and this port has no tunnel that holds the answers'
+
 const UNITS: Readonly<Record<string, number>> = {
   '': 1,
   k: 1e3,
@@ -95,6 +98,11 @@ export function reachWishes(service: Wisher): ReachWishes {
       mistakes,
     }
   })
+}
+
+/** Returns the project that confirms the writes of an instance, if it has {@link GATE_LABEL}. A tag does not count. */
+export function gateProject({ labels }: Pick<Wisher, 'labels'>): string | undefined {
+  return labels?.[GATE_LABEL]
 }
 
 /** Whether `node` may connect to an instance on `owner`. The owner always may, since its host reaches the port anyway. */

@@ -51,7 +51,11 @@ function busy(node: string, service: string | null): Finding {
 function idleLimits({ node: { record }, service, status }: CatalogInstance): readonly Finding[] {
   const { any, nodes, connectionsMax, bytesPerSecond } = reachWishes(service)
   const hasLimit = (nodes ?? connectionsMax ?? bytesPerSecond) !== null
-  const isHidden = service.tunnels?.some(({ why }) => why !== 'encryption')
+  const isHidden = service.tunnels?.some(({ why, containerPort }) =>
+    why === 'gate'
+      ? service.endpoints?.some((each) => each.containerPort === containerPort && each.problem !== undefined)
+      : why !== 'encryption',
+  )
   if (!hasLimit || any !== null || isHidden || status === 'critical') return []
   const texts = explained(
     `constellation.reach.* of "${service.name}" on ${record.name} has no effect`,

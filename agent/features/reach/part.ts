@@ -42,6 +42,7 @@ export function setUp(host: Host<ReachConfig>): void {
     catalog: catalog.store,
     local: catalog.local,
     onFallback: (address, copy) => views.requestLog?.()?.noteFallback(address, copy),
+    confirmer: () => views.writeConfirmer,
     containerPlace: (instance, port) => views.containerPlace?.(instance, port) ?? null,
   })
   const proxy = anyProxy(host, reach, () => options)

@@ -1,4 +1,5 @@
 import { LIMITS } from '../../../discovery/catalog/limits.ts'
+import { GATE_LABEL } from '../../reach/wishes.ts'
 import { isConfigLabel, TOO_LONG } from '../../traefik/syntax/labels.ts'
 import type { DockerProblem } from './problem.ts'
 
@@ -57,6 +58,8 @@ export function withinLimits({ labels, meta, tags }: LabelTexts): {
     }),
     ...keptMeta.map(([key, value]) => [META + key, value] as const),
   ]
+  // Without this label the routes would lead around the gate, so it is never among those that are too many.
+  short.sort(([a], [b]) => Number(b === GATE_LABEL) - Number(a === GATE_LABEL))
   leaveOutRest(
     short.slice(LIMITS.labels).map(([label]) => label),
     `an instance has at most ${LIMITS.labels} labels`,

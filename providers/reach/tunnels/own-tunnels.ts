@@ -98,17 +98,21 @@ function needsOf(
   const whyAt = (address: string): Need['why'] | null =>
     whyHidden(service, address, owner) ??
     (tunnelsOnly && isOnOwner(service, address, owner) ? 'encryption' : null)
-  const needs = openPorts(service, main, tunnels || tunnelsOnly).flatMap(({ port, isHttp }): Need[] => {
-    if (endpoints === undefined) {
-      const why = whyAt(service.address)
-      return why === null ? [] : [{ containerPort: port, why, isHttp }]
-    }
-    const tcp = endpoints.filter(({ protocol }) => protocol === 'tcp')
-    const endpoint = tcp.find((each) => each.containerPort === port) ?? tcp.find((each) => each.port === port)
-    if (endpoint === undefined) return []
-    const why = endpoint.problem === undefined ? whyAt(endpoint.address) : 'unpublished'
-    return why === null ? [] : [{ containerPort: endpoint.containerPort, why, isHttp }]
-  })
+  const needs = openPorts(service, main, tunnels || tunnelsOnly).flatMap(
+    ({ port, isHttp, isGated }): Need[] => {
+      if (endpoints === undefined) {
+        const why = whyAt(service.address)
+        return why === null ? [] : [{ containerPort: port, why, isHttp }]
+      }
+      const tcp = endpoints.filter(({ protocol }) => protocol === 'tcp')
+      const endpoint =
+        tcp.find((each) => each.containerPort === port) ?? tcp.find((each) => each.port === port)
+      if (endpoint === undefined) return []
+      if (isGated) return [{ containerPort: endpoint.containerPort, why: 'gate', isHttp }]
+      const why = endpoint.problem === undefined ? whyAt(endpoint.address) : 'unpublished'
+      return why === null ? [] : [{ containerPort: endpoint.containerPort, why, isHttp }]
+    },
+  )
   return needs.filter(
     (need, at) => needs.findIndex((each) => each.containerPort === need.containerPort) === at,
   )

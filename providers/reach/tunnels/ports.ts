@@ -1,7 +1,7 @@
 import { type Wisher, wishesOf } from '../../../discovery/catalog/wishes.ts'
 import { parseBool } from '../../../runtime/text.ts'
 import { CALLED_LABEL } from '../../traefik/targets/own-objects.ts'
-import { reachWishes } from '../wishes.ts'
+import { gateProject, reachWishes } from '../wishes.ts'
 
 /** A TCP port that gets a tunnel if others cannot reach it. */
 export interface OpenPort {
@@ -9,25 +9,51 @@ export interface OpenPort {
   readonly port: number
   /** An HTTP route leads to it. */
   readonly isHttp: boolean
+  /** It gets a tunnel in any case, which leads through the gate. */
+  readonly isGated?: true
 }
 
 const SERVER = /^traefik\.(http|tcp)\.services\.([^.]+)\.loadbalancer\.(?:servers?(?:\[\d+\])?\.(port|url)$)?/
+const HTTP_SERVER =
+  /^traefik\.http\.services\.([^.]+)\.loadbalancer\.(?:servers?(?:\[(\d+)\])?\.(port|url|scheme)$)?/
 
 /**
  * The ports of an instance that may have a tunnel: those that a route of Traefik leads to, those that `constellation.tunnel`
  * names, and the main port for `constellation.any`. With `constellation.tunnel=true` and none of these, it is the main port.
+ * The ports of the gate come first, whatever the setting and `constellation.tunnel` say.
  * @param main its main TCP port; null if it has none, or to learn only the ports that labels name
  * @param isOn the setting `providers.reach.tunnels`
  */
 export function openPorts(service: Wisher, main: number | null, isOn: boolean): readonly OpenPort[] {
   const { tunnel, any } = reachWishes(service)
   const called = tunnel === false ? [] : calledPorts(service, main)
-  if ((tunnel ?? isOn) === false) return called
+  const gated = gatedPorts(service, main)
+  if ((tunnel ?? isOn) === false) return [...gated, ...called]
   const routed = routedPorts(wishesOf(service), main)
   const named = typeof tunnel === 'object' && tunnel !== null ? [...tunnel] : []
   if (main !== null && (any !== null || (tunnel === true && routed.length === 0))) named.push(main)
-  const all = [...routed, ...called, ...named.map((port) => ({ port, isHttp: false }))]
+  const all = [...gated, ...routed, ...called, ...named.map((port) => ({ port, isHttp: false }))]
   return all.filter(({ port }, at) => all.findIndex((each) => each.port === port) === at)
+}
+
+/** Returns the ports to which plain HTTP routes lead, if the instance has the label of the gate. */
+function gatedPorts(service: Wisher, main: number | null): readonly OpenPort[] {
+  if (gateProject(service) === undefined) return []
+  const labels = wishesOf(service)
+  const balancers = new Map<string, Map<string, Record<string, string>>>()
+  for (const [label, value] of labels) {
+    const [, balancer, index = '0', field] = HTTP_SERVER.exec(label) ?? []
+    if (balancer === undefined) continue
+    const servers = balancers.getOrInsert(balancer, new Map())
+    if (field !== undefined) servers.getOrInsert(index, {})[field] = value
+  }
+  const servers = [...balancers.values()].flatMap((each) => (each.size > 0 ? [...each.values()] : [{}]))
+  const plain = (servers.length > 0 ? servers : [{}])
+    .filter(({ url, scheme }) => url === undefined && (scheme || 'http') === 'http')
+    .map(({ port }) => (port === undefined ? main : Number(port)))
+  return routedPorts(labels, main)
+    .filter(({ port, isHttp }) => isHttp && plain.includes(port))
+    .map((open) => ({ ...open, isGated: true }))
 }
 
 /** A middleware that calls a container asks for a tunnel as a label would, so the setting does not matter. */

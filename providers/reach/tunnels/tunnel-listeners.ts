@@ -12,6 +12,7 @@ import type { ClientHandler, LocalListeners } from '../listeners.ts'
 import type { ReachMetrics } from '../metrics.ts'
 import type { ReachOptions } from '../options.ts'
 import type { Upstream } from '../traffic.ts'
+import { GATE_LABEL } from '../wishes.ts'
 import type { TunnelClaim, TunnelClaims } from './claims.ts'
 import { joinFallback } from './fallback.ts'
 import { CONNECT_MS, firstUpstream, PATIENCE_MS } from './first-upstream.ts'
@@ -160,11 +161,14 @@ export class TunnelListeners {
   }
 }
 
-/** The labels below `constellation.project.` differ between equal copies: they tell when and from what a host created a container. */
+/**
+ * The labels below `constellation.project.` differ between equal copies: they tell when and from what a host created a container.
+ * That of the gate counts, so that a route through the gate never falls back to a copy without it.
+ */
 function routingOf(service: ServiceCopy['service']): ReadonlyMap<string, string> {
   return new Map(
     wishesOf(service)
       .entries()
-      .filter(([label]) => /^(traefik\.|constellation\.(?!project\.))/.test(label)),
+      .filter(([label]) => label === GATE_LABEL || /^(traefik\.|constellation\.(?!project\.))/.test(label)),
   )
 }

@@ -1,12 +1,17 @@
+import type { Duplex } from 'node:stream'
 import type { LocalCatalog, ServiceInstance } from '../../../discovery/catalog/types.ts'
 import type { HostPort } from '../../../discovery/host-port.ts'
 import type { Membership } from '../../../discovery/membership/types.ts'
 import type { PeerId } from '../../../discovery/mesh/types.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { StreamOpener } from '../bytes/carrier.ts'
 import type { Connector } from '../connector.ts'
-import { ReachError } from '../errors.ts'
+import { codeOf, ReachError } from '../errors.ts'
+import type { Gate, GateCollaborators } from '../gate/gate.ts'
 import type { CarriedTraffic, Upstream } from '../traffic.ts'
-import { mayConnect } from '../wishes.ts'
+import { gateProject, mayConnect } from '../wishes.ts'
+
+const gateModule = onFirstUse<typeof import('../gate/gate.ts')>(import.meta, '../gate/gate.ts')
 
 /** Names a tunnel that the owner announces. The owner only compares these fields with its own record. */
 export interface TunnelRequest {
@@ -16,7 +21,14 @@ export interface TunnelRequest {
   readonly port: number
 }
 
-interface TunnelServerCollaborators {
+/** What has admitted an open connection. */
+interface Admission {
+  readonly request: TunnelRequest
+  readonly from: PeerId
+  readonly isGated: boolean
+}
+
+interface TunnelServerCollaborators extends GateCollaborators {
   readonly local: Pick<LocalCatalog, 'record'>
   readonly membership: Pick<Membership, 'get'>
   /** Where this host reaches a port of a running container; else null. */
@@ -29,7 +41,8 @@ interface TunnelServerCollaborators {
 export class TunnelServer {
   readonly #with: TunnelServerCollaborators
   /** The open connections, with what admitted them. */
-  readonly #open = new Map<() => void, { readonly request: TunnelRequest; readonly from: PeerId }>()
+  readonly #open = new Map<() => void, Admission>()
+  #gate: Gate | undefined
 
   constructor(collaborators: TunnelServerCollaborators) {
     this.#with = collaborators
@@ -39,21 +52,24 @@ export class TunnelServer {
   async connect(request: TunnelRequest, from: PeerId, signal: AbortSignal): Promise<Upstream> {
     const service = this.#admitted(request, from)
     const { connector, local } = this.#with
+    const project = confirmingProject(service, request.port)
+    const admission = { request, from, isGated: project !== undefined }
     const upstream = await connector.connect(
       service,
       this.#target(service, request.port),
       local.record(),
       signal,
+      project === undefined ? undefined : (socket) => this.#behindGate(socket, project),
     )
     return {
       ...upstream,
       join: (client) => {
         const splice = upstream.join(client)
         const reset = (): void => splice.reset()
-        this.#open.set(reset, { request, from })
+        this.#open.set(reset, admission)
         void splice.ended.then(() => this.#open.delete(reset))
         // The record may have changed while the program was being connected.
-        if (!this.#mayStay(request, from)) reset()
+        if (!this.#mayStay(admission)) reset()
         return splice
       },
     }
@@ -67,7 +83,7 @@ export class TunnelServer {
 
   /** Resets the connections whose tunnel was closed, or whose node is no longer named. Those of a removed instance end with its program. */
   review(): void {
-    for (const [reset, { request, from }] of this.#open) if (!this.#mayStay(request, from)) reset()
+    for (const [reset, admission] of this.#open) if (!this.#mayStay(admission)) reset()
   }
 
   /** Tells whether only tunnels lead to an instance of this node, and none of them has an open connection. */
@@ -77,12 +93,19 @@ export class TunnelServer {
     return !this.#open.values().some(({ request }) => request.id === instance)
   }
 
-  #mayStay(request: TunnelRequest, from: PeerId): boolean {
+  #behindGate(socket: Duplex, project: string): Duplex {
+    this.#gate ??= new (gateModule().Gate)(this.#with)
+    return this.#gate.wrap(socket, project)
+  }
+
+  #mayStay({ request, from, isGated }: Admission): boolean {
+    if (!this.#with.local.record().services.has(request.id)) return true
     try {
-      if (this.#with.local.record().services.has(request.id)) this.#admitted(request, from)
-      return true
-    } catch {
-      return false
+      // A published port may have led to a new container before the record had that container's label.
+      return confirmingProject(this.#admitted(request, from), request.port) === undefined || isGated
+    } catch (error) {
+      // The gate's tunnel closes only with its container, whose last answers may still be held.
+      return isGated && codeOf(error) === 'RCH_UNKNOWN'
     }
   }
 
@@ -109,4 +132,10 @@ export class TunnelServer {
     if (place === null) throw new ReachError('RCH_REFUSED', 'its container does not run')
     return place
   }
+}
+
+/** Returns the project that confirms the answers of a tunnel, if that tunnel leads through the gate. */
+function confirmingProject(service: ServiceInstance, port: number): string | undefined {
+  const isGated = service.tunnels?.some(({ containerPort, why }) => containerPort === port && why === 'gate')
+  return isGated ? gateProject(service) : undefined
 }

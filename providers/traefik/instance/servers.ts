@@ -1,5 +1,6 @@
 import type { CatalogInstance, Endpoint, Tunnel } from '../../../discovery/catalog/types.ts'
 import { formatHostPort, type HostPort, hostOf } from '../../../discovery/host-port.ts'
+import { gateProject, NO_GATE } from '../../reach/wishes.ts'
 import { LabelError } from '../errors.ts'
 import { isObject, type Json, type JsonObject, newObject, objectAt } from '../syntax/json.ts'
 
@@ -110,6 +111,9 @@ function fillServer(
   }
   const found = place(protocol, instance, port === undefined ? undefined : String(port), label)
   if (typeof found === 'string') return found
+  // The stand-in for a container that has gone has its labels, but neither endpoints nor tunnels.
+  const needsGate = gateProject(instance.service) !== undefined && instance.service.endpoints !== undefined
+  if (needsGate && protocol === 'http' && used === 'http' && found.why !== 'gate') return NO_GATE
   const host = hostOf(found.host)
   // Anything may be registered as an address, and must not become another part of the URL.
   if (host === null) return `its address ${JSON.stringify(found.host)} is no IP address and no host name`
@@ -126,6 +130,7 @@ interface Place {
   readonly host: string
   readonly port: number
   readonly retryPort?: number
+  readonly why?: Tunnel['why']
 }
 
 /** The address and port at which others reach the instance, or a sentence on why they cannot. */

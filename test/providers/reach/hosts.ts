@@ -9,6 +9,7 @@ import { CatalogStore } from '../../../discovery/catalog/store.ts'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { LOOPBACK_RANGE, parseRange } from '../../../providers/reach/addresses.ts'
 import type { ProjectPorts } from '../../../providers/reach/forwarding/types.ts'
+import type { WriteConfirmer } from '../../../providers/reach/gate/types.ts'
 import { Reach } from '../../../providers/reach/reach.ts'
 import { systemClock, type Timers } from '../../../runtime/clock.ts'
 import { FakeMembership, service } from '../../discovery/catalog/fixtures.ts'
@@ -68,12 +69,14 @@ export async function hosts(
       const catalog = new CatalogStore({ membership, log })
       const local = new LocalRecord({ dataDir: `${base}/${name}` }, { log })
       const options = { tunnels: true, range: parseRange(LOOPBACK_RANGE), port, connectionsMax: 100 }
+      const views: { writeConfirmer?: WriteConfirmer } = {}
       const reach = new Reach({
         ...{ mesh, membership, catalog, local, log, metrics },
         owner: () => ({ name, address: '127.0.0.1', isBehindNat: true }),
         options: () => options,
         agentListeners: () => [],
         projectPorts: () => portsOn(name),
+        confirmer: () => views.writeConfirmer,
         containerPlace: () => null,
         clock: clocks[name] ?? systemClock,
       })
@@ -83,7 +86,7 @@ export async function hosts(
       t.teardown(() => Promise.all([reach.stop(), local.flush().catch(() => {})]))
       const read = (metricName: string, labels = {}) =>
         metric(metrics, `constellation_reach_${metricName}`, labels)
-      return { name, mesh, membership, catalog, local, options, reach, metric: read }
+      return { name, mesh, membership, catalog, local, options, reach, views, metric: read }
     }),
   )
   const [entry] = all

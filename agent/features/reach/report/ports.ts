@@ -24,6 +24,7 @@ export interface ReportingNode {
 const WHY_TUNNEL: ReadonlyMap<string, string> = new Map([
   ['nat', 'its host is behind NAT'],
   ['encryption', 'providers.reach.tunnels_only is on'],
+  ['gate', 'its project confirms writes'],
 ])
 
 type Port = Pick<PortReach, 'port' | 'protocol'>
