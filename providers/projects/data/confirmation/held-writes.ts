@@ -66,6 +66,8 @@ export class HeldWrites {
   #project: Project | null = null
   #index = -1
   #treatment: Treatment = 'wait'
+  /** The record has gone back to `confirming` while answers passed, as when the log of the other of two hosts has prevailed. */
+  #isRewound = false
   #firstSeenAtMs = Number.POSITIVE_INFINITY
   #doubtfulSinceMs = Number.POSITIVE_INFINITY
   /** The holder's own cycle, which tries the standby in `alone` and brings it all earlier writes in `catching-up`. */
@@ -109,6 +111,8 @@ export class HeldWrites {
     const before = this.#project
     this.#firstSeenAtMs = Math.min(this.#firstSeenAtMs, this.#with.now())
     if (index !== this.#index) this.#forgetTrial()
+    this.#isRewound =
+      project?.standby?.writes === 'confirming' && (this.#isRewound || this.#treatment === 'pass')
     this.#project = project
     this.#index = index
     this.#treatment = treatmentOf(project, this.#node)
@@ -148,6 +152,7 @@ export class HeldWrites {
       (condition === 'doubtful' &&
         this.#isSilentSince(Math.min(this.#doubtfulSinceMs, this.#waitingSinceMs))) ||
       nowMs - this.#waitingSinceMs >= WAIT_MS_MAX
+    if (this.#isRewound) return 'alone'
     if (writes !== 'alone' && isLost) return needsTakeover(project, cluster) ? null : 'alone'
     if (writes === 'confirming') return null
     if (condition !== 'well' || !isGated(project, cluster)) this.#forgetTrial()

@@ -88,6 +88,7 @@ export class Invariants {
     const facts = [
       project.wanted,
       standby?.state,
+      standby?.writes,
       status && `shows ${status.state}`,
       move && `${move.kind ?? 'move'} ${move.step}`,
       rollout?.step,

@@ -47,6 +47,8 @@ export class StandbyHost {
   project: Project | null = null
   running: number | null = null
   mounted: ModelVolume | null = null
+  /** The containers have the label of the gate. */
+  isGated = false
   starts = 0
   isLeaseWaived = false
   /** When its lease was last confirmed; null once the guard has no deadline. */
@@ -220,9 +222,10 @@ export class StandbyHost {
       if (!fetched.includes(version)) return 'failed'
       if (this.isGuarded && !this.isLeaseWaived && !this.mayRun) return 'working'
       if (beside && this.running === version) this.keeper.open(project, beside.version)
-      if (this.running !== version) {
+      const isGated = this.#assignment?.holdsAnswers === true
+      if (this.running !== version || this.isGated !== isGated) {
         if (this.fault === 'blocked') return 'failed'
-        this.#start(project, version)
+        this.#start(project, version, isGated)
         this.#takeTime()
         return 'working'
       }
@@ -235,7 +238,7 @@ export class StandbyHost {
     return fetched.length < needed.length ? 'failed' : 'ready'
   }
 
-  #start(project: Project, version: number): void {
+  #start(project: Project, version: number, isGated = this.isGated): void {
     if ((this.isLeaseRequired && !this.mayRun) || !this.#isStillHolder(project)) return
     this.keeper.shutdownMark = undefined
     this.keeper.shutDownEpoch = null
@@ -246,6 +249,7 @@ export class StandbyHost {
     this.#places = placesAt(volumeOf(project))
     this.#failsToStart = this.fault === 'crashing' || this.failsOn(volume.data)
     this.mounted = volume
+    this.isGated = isGated
     this.running = version
     // An update stops the old containers for good. The scheduler asks for them again if the new ones fail.
     if (this.#kept !== version) this.#kept = null

@@ -2,6 +2,7 @@ import type { FoundPool } from '../../../../../providers/projects/data/survey.ts
 import {
   dataHolderOf,
   epochOf,
+  isBeingTakenOver,
   isPooled,
   type PooledProject,
   replicasOf,
@@ -139,6 +140,22 @@ export class ModelKeeper {
     return progress && { id: move.id, text: '', bytes: 0, places: {}, ...progress }
   }
 
+  /** Asks a holder for a snapshot. Returns the function that receives it, and tells whether this host acknowledges it. */
+  beginCycle(holder: StandbyHost): (() => boolean) | null {
+    const [host, { project, nowMs }, part] = [this.#host, this.#host, this.#part]
+    if (project === null || !isPooled(project) || dataHolderOf(project) !== holder.name) return null
+    const snapshot = replicasOf(project).includes(host.name) ? this.#offered(project) : null
+    if (snapshot === null) return null
+    const sinceMs = host.conditionSinceMs
+    return () => {
+      if (host.conditionSinceMs !== sinceMs || !holder.isReachable || this.#part !== part) return false
+      const pool = this.poolOf(project)
+      pool.add(snapshot)
+      if (pool.ageMs(project) > host.nowMs - nowMs) pool.confirmed = { epoch: snapshot.epoch, atMs: nowMs }
+      return !isBeingTakenOver(host.project ?? project)
+    }
+  }
+
   #tend(project: PooledProject): boolean {
     const { name, isConnected } = this.#host
     const pool = this.poolOf(project)
@@ -153,6 +170,13 @@ export class ModelKeeper {
   }
 
   #pull(project: PooledProject): ModelSnapshot | null {
+    const [pool, snapshot] = [this.poolOf(project), this.#offered(project)]
+    if (snapshot === null) return null
+    pool.confirmed = { epoch: epochOf(project), atMs: this.#host.nowMs }
+    return pool.add(snapshot)
+  }
+
+  #offered(project: PooledProject): ModelSnapshot | null {
     const [host, holder] = [this.#host, this.#model.host(dataHolderOf(project))]
     const [pool, theirs, epoch] = [this.poolOf(project), holder.project, epochOf(project)]
     if (!host.isReachable || !holder.isReachable || host.fault === 'full') return null
@@ -163,8 +187,7 @@ export class ModelKeeper {
     if (pool.newestEpoch > epoch || !pool.retire(project) || source.activate(theirs) === null) return null
     for (const each of source.snapshots)
       if (each.kind === 'deploy' || each.kind === 'replaced') pool.add(each)
-    pool.confirmed = { epoch, atMs: host.nowMs }
-    return pool.add(source.present(theirs))
+    return source.present(theirs)
   }
 
   /** It follows `backups/restore`. */
@@ -199,8 +222,8 @@ export class ModelKeeper {
       if (move.kind === 'forced-takeover' && newestEpoch > epochOf(project) && pool.live.has(newestEpoch))
         return offer(pool.snapshot(newestEpoch, 'copy', project.current ?? 0))
       const copy = pool.bestCopy(project)
-      const isTooOld =
-        move.kind === 'takeover' && pool.ageMs(project) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX
+      const ageMsMax = project.standby.writes === 'confirming' ? Number.MAX_VALUE : TAKEOVER_AGE_MS_MAX
+      const isTooOld = move.kind === 'takeover' && pool.ageMs(project) - (move.quietMs ?? 0) > ageMsMax
       return copy === undefined || isTooOld ? failed('the copy is too old') : offer(copy)
     }
     if (this.#host.fault === 'full') return failed('the disk is full')

@@ -23,6 +23,7 @@ import { reconcile } from '../reconcile.ts'
 import { Invariants } from './invariants.ts'
 import { type HostCondition, StandbyHost } from './model-host.ts'
 import { NO_WRITES, type Writes } from './model-pool.ts'
+import { ModelWriters } from './model-writers.ts'
 
 const TICK_MS = 500
 /** The scheduler's rounds are most of the cost of a simulation, so those that only watch a timer are rarer than in an agent. */
@@ -50,6 +51,10 @@ export class StandbyModel {
   /** The data that each restore of a backup brings, by the id of its move. */
   readonly restored = new Map<string, Writes>()
   project: Project | null = null
+  /** Rises with each write of the record. */
+  index = 0
+  /** Null until a deploy has `--confirm-writes`. */
+  writers: ModelWriters | null = null
   others: readonly Project[] = []
   hasQuorum = true
   /** Null if all hosts vote. */
@@ -137,6 +142,7 @@ export class StandbyModel {
   }
 
   deploy(bundle: string, flags: Partial<StandbyOrder> = {}, data = [VOLUME]): this {
+    if (flags.confirmsWrites) this.writers ??= new ModelWriters(this)
     const answers = this.hosts.map(
       ({ name, keeper }) => [name, { ...NOTHING_FOUND, pools: keeper.found }] as const,
     )
@@ -199,6 +205,7 @@ export class StandbyModel {
     ]
     return () => {
       this.project = project
+      this.index++
       this.#move = move
       for (const { name } of this.hosts) {
         this.#put(this.#reports, name, reports.get(name))
@@ -241,7 +248,9 @@ export class StandbyModel {
     this.project = project
     this.commits++
     if (project === null) for (const reports of [this.#reports, this.pools]) reports.clear()
+    this.index++
     this.invariants.changed(before, by)
+    if (before !== null && project !== null) this.writers?.changed(before, project)
     return this
   }
 
@@ -254,6 +263,7 @@ export class StandbyModel {
       if (host.isConnected && this.random() < 0.6) this.#report(host)
     }
     this.invariants.write()
+    this.writers?.work()
     if (this.hasQuorum && this.project !== null) this.#schedule(this.project)
   }
 

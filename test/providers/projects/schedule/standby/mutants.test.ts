@@ -21,7 +21,9 @@ async function simulationWith(
   const hooks = registerHooks({
     resolve(specifier, context, next) {
       const found = next(specifier, context)
-      return /\/projects\/(schedule|groups)\//.test(found.url) ? { ...found, url: found.url + query } : found
+      return /\/projects\/(schedule\/|groups\/|data\/confirmation\/|model\/pooled)/.test(found.url)
+        ? { ...found, url: found.url + query }
+        : found
     },
     load: (url, context, next) =>
       url === file.href + query

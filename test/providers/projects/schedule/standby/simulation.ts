@@ -14,6 +14,7 @@ import {
 import type { StandbyWish } from '../../../../../providers/projects/schedule/standby/wish.ts'
 import { seededRandom } from '../../../../seeded-random.ts'
 import { backupOf, type ModelBackup } from '../model-backup.ts'
+import { confirmingActions } from './confirming.ts'
 import { StandbyViolation } from './invariants.ts'
 import { StandbyModel } from './model.ts'
 import { shutDown, shutDownAll } from './shutdowns.ts'
@@ -27,6 +28,8 @@ const EVENTS = 24
 export const FIRST_SEED_WITH_SHUTDOWNS = 1_000_000
 /** From this seed on, the Docker or the disk of holders fails instead. */
 export const FIRST_SEED_WITH_SICKNESS = 2_000_000
+/** From this seed on, the project has `--confirm-writes`. A third of these seeds has shutdowns, and a third has sick holders. */
+export const FIRST_SEED_WITH_WRITERS = 3_000_000
 const FAULTS = ['restarting', 'cut', 'off', 'frozen', 'astray'] as const
 
 type Actions = Readonly<Record<string, () => unknown>>
@@ -38,10 +41,14 @@ export class StandbySimulation {
   readonly #backups: ModelBackup[] | null
   readonly #hasSickness: boolean
   readonly #hasShutdowns: boolean
+  readonly #hasWriters: boolean
 
   constructor(seed: number, hasBackups = false, size = SIZES[seed % SIZES.length]) {
-    this.#hasSickness = seed >= FIRST_SEED_WITH_SICKNESS
-    this.#hasShutdowns = !this.#hasSickness && seed >= FIRST_SEED_WITH_SHUTDOWNS
+    this.#hasWriters = seed >= FIRST_SEED_WITH_WRITERS
+    this.#hasSickness = this.#hasWriters ? seed % 3 === 2 : seed >= FIRST_SEED_WITH_SICKNESS
+    this.#hasShutdowns = this.#hasWriters
+      ? seed % 3 === 1
+      : !this.#hasSickness && seed >= FIRST_SEED_WITH_SHUTDOWNS
     this.#backups = hasBackups ? [] : null
     this.model = new StandbyModel(size, seededRandom(seed))
   }
@@ -66,13 +73,17 @@ export class StandbySimulation {
   /** Plays random commands and faults, and leaves the model as they have left it. */
   disturb(events: number): StandbyModel {
     const { model } = this
-    model.deploy('good', { isWanted: model.random() < 0.8 }).pass(this.#pick([2, 8, 30, 30]))
+    const wish = this.#hasWriters
+      ? { isWanted: true, confirmsWrites: true }
+      : { isWanted: model.random() < 0.8 }
+    const { writers } = model.deploy('good', wish).pass(this.#pick([2, 8, 30, 30]))
     // Most faults follow a command closely, so that they hit the steps of rollouts and moves.
     for (let event = 0; event < events; event++) {
       if (model.hasQuorum) this.#act((name) => this.#commands(name))
       if (model.project?.move && model.random() < 0.3) failNextStart(model)
       model.pass(this.#pick([0.5, 1, 2, 3, 4, 6, 8, 12]))
       if (model.random() < 0.6) this.#act((name) => this.#faults(name))
+      if (writers && model.random() < 0.6) this.#act((name) => confirmingActions(model, writers, name))
       if (this.#hasSickness && model.random() < 0.3) this.#act(() => this.#sicknesses())
       if (this.#hasShutdowns && model.random() < 0.4) this.#act((name) => this.#shutdowns(name))
       model.pass(this.#pick([0, 0, 1, 4, 8, 13, 20, 45]))

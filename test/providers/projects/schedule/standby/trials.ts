@@ -1,4 +1,9 @@
-import { epochOf, isPooled, withStandby } from '../../../../../providers/projects/model/pooled.ts'
+import {
+  allowsTakeover,
+  epochOf,
+  isPooled,
+  withStandby,
+} from '../../../../../providers/projects/model/pooled.ts'
 import { isRemoved } from '../../../../../providers/projects/model/record.ts'
 import { ROUND_MS } from '../../../../../providers/projects/model/standby.ts'
 import { removed, started } from '../../../../../providers/projects/schedule/commands.ts'
@@ -16,6 +21,7 @@ const TAKEOVER_SECONDS = 40
 /** Ends all faults, except for the loss of disks. */
 export function repair(model: StandbyModel): StandbyModel {
   model.invariants.note('all hosts are repaired')
+  if (model.writers) Object.assign(model.writers, { isIdle: false, isRaftFlaky: false, cycleMs: 0 })
   for (const host of model.hosts) {
     model.set(host.name, 'up')
     Object.assign(host, { fault: null, isCordoned: false, failsOn: () => false })
@@ -40,6 +46,8 @@ export function killHolder(model: StandbyModel, condition: HostCondition): void 
   const isWell = cluster.isSettled && hosts.every((host) => host.condition === 'up' && host.fault === null)
   model.set(holder.name, condition)
   if (!isWell || project === null || !isPooled(project)) return
+  // The holder may have sent `alone` just before.
+  if (model.writers?.inFlight.values().some(({ index }) => index === model.index)) return
   // A project stays armed until --no-standby has taken its data out of the pool.
   const status = standbyStatusOf(withStandby(project, { isWanted: true }), cluster)
   if (status?.state !== 'armed') return
@@ -112,7 +120,9 @@ export function heal(model: StandbyModel): void {
   const { standby, current } = model.record
   const goal = standby && (standby.takeover === 'auto' && model.hosts.length > 2 ? 'armed' : 'manual')
   const isWell = (): boolean =>
-    model.running === `${model.holder.name}:${current}` && model.status?.state === goal
+    model.running === `${model.holder.name}:${current}` &&
+    model.status?.state === goal &&
+    allowsTakeover(model.record)
   demand(model.reaches(isWell, 120), 'the project does not recover')
   const activity = (): string => `${model.commits} ${model.holder.starts}`
   model.pass(35)

@@ -1,0 +1,84 @@
+/* Faults and commands that are aimed at the states of `--confirm-writes`. */
+
+import { isBeingTakenOver } from '../../../../../providers/projects/model/pooled.ts'
+import { versionOf } from '../../../../../providers/projects/model/record.ts'
+import type { StandbyWish } from '../../../../../providers/projects/schedule/standby/wish.ts'
+import { demand } from './invariants.ts'
+import type { StandbyModel } from './model.ts'
+import type { ModelWriters } from './model-writers.ts'
+import { repair } from './trials.ts'
+
+/** Returns the actions by their descriptions. */
+export function confirmingActions(
+  model: StandbyModel,
+  writers: ModelWriters,
+  name: string,
+): Record<string, () => unknown> {
+  const pick = <T>(items: readonly T[]): T => items[Math.floor(model.random() * items.length)] as T
+  const writes = () => model.project?.standby?.writes
+  const redeploy = (wish: StandbyWish): StandbyModel => {
+    const bundle = model.project && versionOf(model.project, model.project.current)?.bundle
+    return bundle && model.hasQuorum ? model.deploy(bundle, wish) : model
+  }
+  /** Plays a scene from a project that is well. */
+  const scene = (play: (holder: string, standby: string) => unknown) => () => {
+    const { project, holder, status } = repair(model).pass(30)
+    if (writes() === 'confirming' && !project?.move && status?.node && holder.running !== null)
+      play(holder.name, status.node)
+  }
+  const takeoverBegins = (): boolean => model.reaches(() => isBeingTakenOver(model.record), 50)
+  const [cycleMs, state] = [pick([1_000, 3_000, 8_000, 40_000]), pick(['alone', 'catching-up', 'confirming'])]
+  const fault = pick(['restarting', 'restarting', 'off', 'frozen', 'astray'] as const)
+  if (writes() === undefined)
+    return { '--confirm-writes': () => redeploy({ isWanted: true, confirmsWrites: true }) }
+  return {
+    'Raft is flaky': () => Object.assign(writers, { isRaftFlaky: true }),
+    'the clients pause': () => Object.assign(writers, { isIdle: true }),
+    [`a cycle takes ${cycleMs} ms`]: () => Object.assign(writers, { cycleMs }),
+    'the option goes off and on': () => {
+      redeploy({ confirmsWrites: false }).pass(pick([0, 1, 10, 35]))
+      redeploy({ confirmsWrites: true })
+    },
+    [`the standby goes to ${name} and back`]: scene((_holder, standby) => {
+      redeploy({ on: name }).pass(pick([0, 2, 12]))
+      redeploy({ on: standby })
+    }),
+    'the standby is lost': scene((_holder, standby) => {
+      writers.isIdle = model.random() < 0.5
+      if (model.set(standby, 'off').hasQuorum)
+        demand(
+          model.reaches(() => writes() === 'alone', 15),
+          'the loss of the standby is not recorded',
+        )
+    }),
+    [`the holder is ${fault} while it writes ${state}`]: scene((holder, standby) => {
+      const isWriting = (): boolean =>
+        writers.inFlight.values().some(({ next }) => next.standby.writes === state)
+      Object.assign(writers, { isRaftFlaky: true, cycleMs: pick([0, 2_000]) })
+      model.set(standby, 'cut').reaches(isWriting, 15)
+      model.set(standby, 'up').reaches(isWriting, 40)
+      model
+        .set(holder, fault)
+        .pass(pick([1, 2, 25]))
+        .set(holder, 'up')
+    }),
+    'the holder dies just after it has gone alone': scene((holder, standby) => {
+      model.set(standby, 'restarting').reaches(() => writes() === 'alone', 10)
+      model.pass(3).set(holder, 'off').set(standby, 'up').pass(30)
+    }),
+    'the holder runs on without a leader, and the standby misses the end of its takeover': scene(
+      (holder, standby) => {
+        model.set(holder, 'astray').reaches(() => model.running === '', 15)
+        model.host(holder).waiveLease()
+        if (takeoverBegins()) model.reaches(() => !isBeingTakenOver(model.record), 10)
+        model.set(standby, 'astray').pass(8).set(standby, 'up').set(holder, 'up')
+      },
+    ),
+    'the holder returns to a slow takeover without its lease': scene((holder, standby) => {
+      model.set(holder, 'cut').host(holder).fault = 'guardless'
+      model.invariants.reached.add('guardless')
+      if (takeoverBegins()) model.set(holder, 'up').set(standby, 'restarting').pass(4)
+      model.set(holder, 'off').set(standby, 'up').pass(10)
+    }),
+  }
+}
