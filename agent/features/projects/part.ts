@@ -8,7 +8,7 @@ import { setUpApi } from './api/part.ts'
 import type { BackupsContext } from './backups/context.ts'
 import { setUpExec } from './exec/part.ts'
 import { setUpFigures } from './figures/part.ts'
-import { setUpFindings, setUpPortFindings } from './findings/findings.ts'
+import { setUpFindings, setUpPortFindings, setUpWriteFindings } from './findings/findings.ts'
 import { setUpJobs } from './jobs/part.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpBackupMetrics, setUpMetrics, setUpNetworkMetrics, setUpPoolMetrics } from './metrics.ts'
@@ -114,6 +114,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   )
   setUpFindings(host, store, scheduling.clusterOf)
   setUpPortFindings(host, context)
+  setUpWriteFindings(host, context, data.ownPools)
   setUpUpdates(host, context)
   host.forecasts.set('project', async (signal) =>
     (await import('./forecast/forecast.ts')).projectForecast(host, context, signal),

@@ -91,7 +91,8 @@ function hasRecentCopy(record: Project, present: Present): boolean {
   return (
     isPooled(record) &&
     poolReportOf(record, record.standby.node, present.cluster)?.newestEpoch === epochOf(record) &&
-    (standbyAgeOf(record, present)?.ms ?? Infinity) + PROJECT_TIMING.ttlMs <= TAKEOVER_AGE_MS_MAX
+    (record.standby.writes === 'confirming' ||
+      (standbyAgeOf(record, present)?.ms ?? Infinity) + PROJECT_TIMING.ttlMs <= TAKEOVER_AGE_MS_MAX)
   )
 }
 

@@ -96,13 +96,14 @@ function newestCopyOf(
 
 function standbyCopyOf(record: Project, present: Present): readonly RemainingCopy[] {
   const age = standbyAgeOf(record, present)
+  const kept = record.standby?.writes === 'confirming' ? ' that are not covered, and no confirmed write' : ''
   return age === null
     ? []
     : [
         {
           remains: 'standby',
           ms: age.ms,
-          lacks: `${age.isBound ? 'at most' : 'about'} ${writesText(age.ms)}`,
+          lacks: `${age.isBound ? 'at most' : 'about'} ${writesText(age.ms)}${kept}`,
         },
       ]
 }

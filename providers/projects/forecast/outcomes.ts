@@ -95,6 +95,12 @@ function verdictOn(
       cause: 'no-quorum',
       text: `its containers run on ${listed(after)}, but no host has its address ${address} without a quorum`,
     })
+  if (blocksWrites(record, run))
+    return {
+      outcome: 'down',
+      cause: 'no-quorum',
+      text: `answers reads on ${listed(after)}, but no writes: going on without its standby needs a quorum${run.cluster.pair ? `, which \`constellation projects takeover ${addressOf(record)}\` regains` : ''}`,
+    }
   const lacked = lackedOn(record, after[0] ?? null)
   const along = address === undefined ? '' : `, with the address ${address}`
   if (isTakenOver(record, run))
@@ -125,7 +131,13 @@ function downFor({ cause, text }: Reason): Verdict {
 
 function sideEffectOn({ move, standby }: Project, lost: ReadonlySet<string>): string {
   if (move !== null && lost.has(move.to)) return `; its move to ${move.to} fails`
-  return lost.has(standby?.node ?? '') ? `, but loses its standby ${standby?.node}` : ''
+  if (!lost.has(standby?.node ?? '')) return ''
+  return `, but loses its standby ${standby?.node}${standby?.writes ? ', so its writes wait some seconds and are then no longer confirmed' : ''}`
+}
+
+function blocksWrites({ standby }: Project, { outage, cluster }: DryRun): boolean {
+  const holdsAnswers = (standby?.writes ?? 'alone') !== 'alone'
+  return holdsAnswers && !outage.hasQuorum && statusOf(cluster, standby?.node ?? '') !== 'up'
 }
 
 function isTakenOver(record: Project, run: DryRun): boolean {

@@ -117,10 +117,6 @@ export function flagsOfGroups(
     ({ group, hasOneCopy }) => hasOneCopy && group.shape.services.some(({ isJob }) => !isJob),
   )
   const takers = fit.length > 0 ? fit : [...likely, ...drafts].slice(0, 1)
-  const hasRoutes = ({ shape }: PlannedGroup): boolean => shape.services.some(({ isRouted }) => isRouted)
-  // If no group with a standby has routes, each of them refuses --confirm-writes with that reason.
-  const mayConfirm = (group: PlannedGroup): boolean =>
-    hasRoutes(group) || !takers.some((each) => hasRoutes(each.group))
   const mounts = ({ shape }: PlannedGroup, selector: string): boolean =>
     shape.data.some((item) => selects(selector, item))
   return new Map(
@@ -131,12 +127,7 @@ export function flagsOfGroups(
       )
       const given =
         takers.includes(draft) && standby !== false
-          ? {
-              ...general.standby,
-              ...(includes && { includes }),
-              ...(excludes && { excludes }),
-              ...(general.standby.confirmsWrites && { confirmsWrites: mayConfirm(group) }),
-            }
+          ? { ...general.standby, ...(includes && { includes }), ...(excludes && { excludes }) }
           : {}
       const own =
         typeof standby === 'string'

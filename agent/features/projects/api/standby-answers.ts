@@ -36,6 +36,23 @@ export const StandbyRequest = Type.Object(
   { ...exactly, description: 'What is left out stays as it is' },
 )
 
+const WriteCoverage = Type.Object({
+  covered: Type.Array(text('A route whose writes are confirmed, with its service')),
+  uncovered: Type.Array(text('A route, port or data item of the project that is not covered')),
+})
+export type WriteCoverage = Static<typeof WriteCoverage>
+
+const WritesDetail = Type.Object(
+  {
+    state: Type.Enum(['confirming', 'stalled', 'alone', 'catching-up']),
+    text: Type.String(),
+    coverage: nullable(WriteCoverage),
+    lines: Type.Array(text('What is covered, what is not, and the cost, for people')),
+  },
+  { description: 'Present with --confirm-writes' },
+)
+export type WritesDetail = Static<typeof WritesDetail>
+
 export const SurvivalPlan = Type.Object(
   {
     takeover: Type.Enum(['auto', 'manual', 'none']),
@@ -43,6 +60,7 @@ export const SurvivalPlan = Type.Object(
     isChanged: flag('This deploy adds, changes or removes the standby'),
     lines: Type.Array(text('The answer, followed by its costs and consequences')),
     brief: Type.Optional(Type.Array(text('The answer and its lasting costs, in fewer words'))),
+    coverage: Type.Optional(WriteCoverage),
     isRepeated: Type.Optional(flag('The plan of the previous deploy had the same `brief`')),
   },
   { description: 'Whether the project survives the loss of its host. Absent if it has no data' },
@@ -59,6 +77,7 @@ export const StandbyDetail = Type.Object({
   ),
   epoch: Type.Integer({ description: 'Rises with each takeover, switchover and restore' }),
   text: Type.String(),
+  writes: Type.Optional(WritesDetail),
   ageMs: measured("How long ago the standby's copy was equal to the holder's data"),
   pauseMs: measured('How long the last snapshot has frozen the containers'),
   receivedBytes: measured('The compressed bytes that have arrived of a transfer in progress'),

@@ -25,8 +25,18 @@ export async function standbyDetail(
   const hosts = [status.holder, status.node ?? []].flat()
   const pools = await Promise.all(hosts.map((node) => context.pools.statusOf(project.name, node, signal)))
   const [held, copy] = pools
+  const recorded = project.standby?.writes
+  // Only the holder knows that it is stalled. Otherwise the record counts, because takeovers go by it.
+  const state = recorded && (mayBeStale || held?.writes === 'stalled' ? (held?.writes ?? recorded) : recorded)
+  const isCertain = !mayBeStale || held?.writes !== undefined
+  const writes =
+    state &&
+    (await (
+      await import('../confirmed-writes/detail.ts')
+    ).writesDetail(context, project, { state, isCertain }))
   return {
     ...status,
+    ...(writes && { writes }),
     ageMs: copy?.ageMs ?? null,
     pauseMs: held?.pauseMs ?? null,
     receivedBytes: copy?.receivedBytes ?? null,

@@ -15,6 +15,7 @@ import { portLines } from '../ports/lines.ts'
 import { call, pathOf } from './calls.ts'
 import { groupIn, resolveGroup } from './groups.ts'
 import { goalAfter } from './watching/goals.ts'
+import { thenConfirming } from './watching/standby-goal.ts'
 import { type ProjectWatchOptions, watchChange } from './watching/watch.ts'
 
 export interface ScaleOptions extends ProjectWatchOptions {
@@ -60,7 +61,7 @@ export async function runChange(
   // Trouble in another group is no failure of `scale`.
   const concerned = (detail: ProjectDetail): ProjectDetail =>
     (verb === 'scale' && groupIn(detail, name)) || detail
-  const goal = goalAfter(concerned(project))
+  const goal = thenConfirming(goalAfter(concerned(project)))
   await watchChange(io, api, project, (now) => goal(now && concerned(now)), options, { nextDeploy })
 }
 

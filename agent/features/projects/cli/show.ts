@@ -85,6 +85,7 @@ function detailLines(project: ProjectDetail): readonly string[] {
       ]) ?? [placementText(summary.placement)],
     ),
     ...section('Standby', ofEachGroup(standbyLines)),
+    ...section('Writes', ofEachGroup(writesLines)),
     ...section('Backups', backupLines(project)),
     ...section(
       'Updates',
@@ -163,6 +164,11 @@ function standbyLines({ standby }: RecordDetail): readonly string[] {
     return `the pool on ${node} uses ${sizeText(usedBytes)}${size}${pressure === 'none' ? '' : ', and cannot grow'}`
   })
   return [`${state}: ${text}`, figures.join('; '), ...pools].filter(Boolean)
+}
+
+function writesLines({ standby }: RecordDetail): readonly string[] {
+  const writes = standby?.writes
+  return writes === undefined ? [] : [`${writes.state}: ${writes.text}`, ...writes.lines]
 }
 
 function backupLines({ backups, data, summary }: ProjectDetail): readonly string[] {

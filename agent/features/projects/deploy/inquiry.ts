@@ -9,6 +9,7 @@ import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import type { HostRefusal } from '../account/hosts.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployRequest } from '../api/deploy/request.ts'
+import type { WriteCoverage } from '../api/standby-answers.ts'
 import type { DeclaredBackupsPlan } from '../backups/declared/order.ts'
 import type { RoutedAnalysis } from '../domains/inquiry.ts'
 import type { NetworkSurvey } from '../networks/survey.ts'
@@ -43,6 +44,8 @@ export interface DeployInquiry {
   /** Null if the files have neither an external network nor one with `ipam`. */
   readonly networks: NetworkSurvey | null
   readonly standby: StandbyInquiry
+  /** What `--confirm-writes` would cover; absent without that option. */
+  readonly coverage?: WriteCoverage
   /** Who uses the address that it asks for, as `surveyAddress` says it. */
   readonly addressUse?: string | null
   /** What hosts have against its mounts, or against the conversion of its data. */

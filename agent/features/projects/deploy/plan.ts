@@ -16,6 +16,7 @@ import { adviceOf } from '../../../../runtime/errors.ts'
 import { addressRemarks } from '../addresses/plan.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployPlan, PlanNote, Refusal } from '../api/deploy/answers.ts'
+import { coverageRefusals } from '../confirmed-writes/plan.ts'
 import { networkRefusals } from '../networks/refusals.ts'
 import { withForwarding } from '../ports/deploying.ts'
 import { updateRemarks, withAutoUpdate } from '../updates/deploying.ts'
@@ -240,6 +241,7 @@ function remarksOf(
       ...data.refusals,
       ...variables.refusals,
       ...standby.refusals,
+      ...coverageRefusals(inquiry, change),
       ...updates.refusals,
       ...address.refusals,
       ...networkRefusals(inquiry, change),

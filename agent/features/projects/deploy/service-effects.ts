@@ -213,7 +213,8 @@ function changedServices(replacing: Replacing): ReadonlyMap<string, string> {
   const changed = new Map<string, string>()
   if (running === undefined) return changed
   for (const [name, outline] of outlines) {
-    const why = whyChanged(name, outline, running, replacing) ?? whyAllChange(change)
+    const why =
+      whyChanged(name, outline, running, replacing) ?? whyAllChange(change) ?? whyRelabelled(name, change)
     if (why !== null) changed.set(name, why)
   }
   // The loop also meets the entries that it adds.
@@ -258,6 +259,13 @@ function whyAllChange(change: DeployChange): string | null {
   // The guard finds containers by their labels, which those on a pool have from the start.
   if (old === null || isPooled(old) || modeOf(old).isGuarded === modeOf(next).isGuarded) return null
   return modeOf(next).isGuarded ? 'it now runs under a lease' : 'it no longer runs under a lease'
+}
+
+/** `--confirm-writes` is a label of the routed containers. A conversion replaces them anyway. */
+function whyRelabelled(name: string, { old, next, version }: DeployChange): string | null {
+  const [was, is] = [old, next].map((each) => each?.standby?.writes !== undefined)
+  if (was === is || !isPooled(next) || !shapeOf(version, name)?.isRouted) return null
+  return is ? 'its writes are now confirmed' : 'its writes are no longer confirmed'
 }
 
 function shapeOf({ shape }: Version, name: string): ServiceShape | undefined {

@@ -14,6 +14,7 @@ import { isAutomatic, whyQuorumAtRisk } from '../../../../providers/projects/sch
 import { sizeText } from '../../../../runtime/text.ts'
 import type { PlanRisk } from '../api/deploy/answers.ts'
 import type { SurvivalPlan } from '../api/standby-answers.ts'
+import { promiseLines } from '../confirmed-writes/plan.ts'
 import { type DeployChange, subjectOf } from './effects.ts'
 import { knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
@@ -36,7 +37,12 @@ export function survivalOf(
   const { standby } = next
   const isChanged = !isDeepStrictEqual(standbyTermsOf(old), standbyTermsOf(next))
   if (standby?.isWanted)
-    return { ...withStandby(inquiry, change, standby, cluster), node: standby.node, isChanged }
+    return {
+      ...withStandby(inquiry, change, standby, cluster),
+      node: standby.node,
+      isChanged,
+      ...(inquiry.coverage && { coverage: inquiry.coverage }),
+    }
   const items = knownItems(inquiry, version)
   const isTied =
     items.some(({ scope }) => scope === 'local') ||
@@ -147,12 +153,15 @@ function withoutLocalData({ next, hosts }: DeployChange, cluster: Cluster): Surv
 }
 
 function withStandby(
-  { standby: { dataBytes } }: DeployInquiry,
+  inquiry: DeployInquiry,
   change: DeployChange,
   standby: Standby,
   cluster: Cluster,
 ): SurvivalVerdict {
   const { next, hosts, version } = change
+  const { dataBytes } = inquiry.standby
+  const promise = promiseLines(inquiry, change, cluster)
+  const lost = `a takeover loses the last seconds of ${standby.writes ? 'writes that are not covered' : 'writes'}`
   const isAuto = isAutomatic({ standby }, cluster)
   const takes = `if ${hosts[0] ?? 'its host'} dies, ${standby.node ?? 'a standby that is yet to be chosen'} takes over`
   const byHand = `${takes} when you run \`constellation projects takeover ${addressOf(next)}\``
@@ -169,10 +178,13 @@ function withStandby(
   const quorum = `${subjectOf(version)} stops while its host has no quorum; --takeover manual avoids that`
   const lines = [
     ...verdict,
-    `the data are copied every ${ROUND_MS / 1000} s, so a takeover loses the last seconds of writes`,
+    ...promise,
+    `the data are copied every ${ROUND_MS / 1000} s, so ${lost}`,
     `the data and their snapshots take disk space on both hosts${size}`,
     'database commits are slower, and the containers pause briefly for each snapshot',
-    isAuto ? quorum : `${subjectOf(version)} keeps running without a quorum`,
+    isAuto
+      ? quorum
+      : `${subjectOf(version)} keeps running without a quorum${standby.writes ? ', but its writes may then be blocked' : ''}`,
     !isPooled(next) &&
       `${subjectOf(version)} stops briefly while its data are copied into a btrfs pool; the originals are kept, and \`constellation projects data\` lists them`,
     ...includedLines(change),
@@ -180,7 +192,8 @@ function withStandby(
   ]
   const brief = [
     ...verdict,
-    'a takeover loses the last seconds of writes; a standby takes disk space and slows commits',
+    ...promise,
+    `${lost}; a standby takes disk space and slows commits`,
     ...(isAuto ? [quorum] : []),
   ]
   return { takeover: isAuto ? 'auto' : 'manual', brief, lines: lines.filter((line) => line !== false) }

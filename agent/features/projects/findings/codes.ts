@@ -117,7 +117,7 @@ export const PROJECT_CODES = {
     severity: 'warn',
     dependsOn: STALE,
     meaning:
-      'The standby of a project has taken over. Unless its holder had shut down in order, it lacks the writes since its last copy. This is reported until the project has a standby again, and for ten minutes at most.',
+      'The standby of a project has taken over. Unless its holder had shut down in order, it lacks the writes since its last copy. With `--confirm-writes`, an automatic takeover has lost no confirmed write. This is reported until the project has a standby again, and for ten minutes at most.',
     remedy: 'Bring the old host back. It becomes the standby, and keeps its unsent writes in a snapshot.',
   },
   'project-lacks-excluded': {
@@ -177,11 +177,29 @@ export const PROJECT_CODES = {
     remedy:
       'Mend that on the standby, which checks again by itself, or deploy with `--standby-on` to choose another host. After a failed switchover, `sudo constellation projects move NAME HOST` tries again, and `sudo constellation projects start NAME` arms the standby without a try.',
   },
+  'project-writes-unconfirmed': {
+    check: 'projects',
+    severity: 'warn',
+    afterMs: 30_000,
+    dependsOn: STALE,
+    meaning:
+      'A project has `--confirm-writes`, but its standby may lack writes that were answered, because it is being filled or was too slow. No automatic takeover is possible until it has caught up.',
+    remedy:
+      'This ends by itself when the standby keeps up. If it lasts, check the disks of both hosts and the network between them, or deploy with `--standby-on` to choose another host.',
+  },
+  'project-writes-blocked': {
+    check: 'projects',
+    severity: 'fail',
+    afterMs: 5000,
+    meaning:
+      'The holder of a project with `--confirm-writes` acknowledges no writes. Its standby does not confirm them, and it needs a quorum to go on alone. Reads are still answered.',
+    remedy: 'Bring back the standby and the voters that `constellation status` names.',
+  },
   'project-unsent-writes': {
     check: 'projects',
     severity: 'warn',
     meaning:
-      'A host had writes that it had not sent to the standby before a takeover. They are kept in a snapshot until you delete it, and are never merged.',
+      'A host had writes that it had not sent to the standby before a takeover. They are kept in a snapshot until you delete it, and are never merged. After an automatic takeover with `--confirm-writes`, they are writes that were not covered or never answered.',
     remedy:
       '`constellation projects snapshots NAME` shows the folder in which you can read the files. The finding has the commands that restore or delete the snapshot.',
   },

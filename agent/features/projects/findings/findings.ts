@@ -1,4 +1,5 @@
 import type { DockerSource } from '../../../../providers/docker/source.ts'
+import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { LABELS, projectOfLabels, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { findCompose } from '../../../../providers/projects/runner/plan/compose-program.ts'
@@ -80,6 +81,25 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
       const containers = source.fates().map(({ translation }) => translation.container)
       const isKnown = (name: string): boolean => projects.values.has(name)
       return clusterOf().isSettled ? unknownProjects(host.node, containers, isKnown) : []
+    },
+  })
+}
+
+/** Adds the projects whose writes this host blocks. */
+export function setUpWriteFindings(
+  { findings, node }: Pick<Host, 'findings' | 'node'>,
+  { store, clusterOf }: Pick<ProjectsContext, 'store' | 'clusterOf'>,
+  ownPools: () => ReadonlyMap<string, PoolStatus>,
+): void {
+  findings.add({
+    find: async () => {
+      const stalled = [...store.projects.values.values()].filter(
+        ({ name, standby, wanted }) =>
+          standby?.writes && wanted === 'running' && ownPools().get(name)?.writes === 'stalled',
+      )
+      if (stalled.length === 0) return []
+      const { blockedWrites } = await import('./rules/writes.ts')
+      return stalled.map((project) => blockedWrites(project, node, clusterOf()))
     },
   })
 }

@@ -16,9 +16,10 @@ import { outdatedValues } from './rules/host-values.ts'
 import { mixedVisitors } from './rules/routes.ts'
 import { lackedData, separatedData } from './rules/sharing.ts'
 import { sickHolder } from './rules/sickness.ts'
-import { standbyInSameZone, troubledPools, unprotected, waitingTakeover } from './rules/standby.ts'
+import { standbyInSameZone, troubledPools, waitingTakeover } from './rules/standby.ts'
 import { missingFiles } from './rules/unreadable.ts'
 import { withGroupAddress, withNames } from './rules/with-names.ts'
+import { unprotectedWrites } from './rules/writes.ts'
 
 type Rule = (facts: ProjectFacts) => readonly Finding[]
 
@@ -46,7 +47,7 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
   return [
     ...ofProject(missingFiles),
     ...(shouldRun
-      ? ofGroup(sickHolder, awayHosts, missingCopies, waitingTakeover, unprotected, standbyInSameZone)
+      ? ofGroup(sickHolder, awayHosts, missingCopies, waitingTakeover, unprotectedWrites, standbyInSameZone)
       : []),
     ...dependency,
     ...(shouldRun && hasFiles ? ofGroup(troubledCopies).filter((each) => !isSymptom(each)) : []),

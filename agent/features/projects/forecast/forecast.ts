@@ -1,7 +1,8 @@
 import type { GroupForecast, Outcome } from '../../../../providers/projects/forecast/answers.ts'
 import { Forecaster } from '../../../../providers/projects/forecast/forecast.ts'
 import { ADD_VOTER } from '../../../../providers/projects/forecast/remedies.ts'
-import { addressOf, splitOf } from '../../../../providers/projects/model/groups.ts'
+import { addressOf, isSplit, splitOf } from '../../../../providers/projects/model/groups.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import type { Consequence } from '../../../contract/consequence.ts'
 import type { Forecast } from '../../../contract/forecast.ts'
@@ -48,9 +49,14 @@ export async function projectForecast(
       text: 'this node cannot read its record',
     }),
   )
+  const coverage = await coverageNotes(context, cluster.projects)
   return async (loss) => {
     const groups = (await inTurns(forecaster.of(loss))).flatMap(({ project, groups }) =>
-      groups.map((group) => ({ ...group, project })),
+      groups.map((group) => ({
+        ...group,
+        project,
+        coverage: group.data?.remains === 'standby' ? (coverage.get(group.name) ?? []) : [],
+      })),
     )
     const unprotected = new Set(
       cluster.projects.filter(({ standby }) => loss.lost.has(standby?.node ?? '')).map(addressOf),
@@ -64,14 +70,35 @@ export async function projectForecast(
   }
 }
 
+/** Says for each record with `--confirm-writes`, by its address, which writes its standby has for certain. */
+async function coverageNotes(
+  { store }: ProjectsContext,
+  records: readonly Project[],
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const notes = new Map<string, readonly string[]>()
+  for (const record of records.filter(({ standby }) => standby?.writes)) {
+    const { coverageLines, presentCoverage } = await import('../confirmed-writes/coverage.ts')
+    notes.set(
+      addressOf(record),
+      record.standby?.writes === 'confirming'
+        ? coverageLines(await presentCoverage(store, record), isSplit(record))
+        : ['its writes are not confirmed now'],
+    )
+  }
+  return notes
+}
+
 function isAffected({ outcome, data, doubt }: GroupForecast): boolean {
   return (outcome !== 'unaffected' && outcome !== 'stopped') || data !== null || doubt !== null
 }
 
-function consequenceOf(group: GroupForecast & { readonly project: string }, hasQuorum: boolean): Consequence {
+function consequenceOf(
+  group: GroupForecast & { readonly project: string; readonly coverage: readonly string[] },
+  hasQuorum: boolean,
+): Consequence {
   const { name, outcome, before, after, text, data, remedies, doubt } = group
   const to = after.filter((host) => !before.includes(host))
-  const notes = [data?.text ?? [], doubt ?? []].flat()
+  const notes = [data?.text ?? [], group.coverage, doubt ?? []].flat()
   // A lost quorum has its own remedy, which need not be repeated for each project.
   const steps = remedies
     .filter((each) => hasQuorum || each !== ADD_VOTER)

@@ -1,7 +1,8 @@
 import { lasting } from '../../../../runtime/words.ts'
 import { separationLines } from '../account/separation.ts'
 import type { ProjectDetail } from '../api/answers.ts'
-import type { GroupRescue, TakeoverPlan } from '../api/standby-answers.ts'
+import type { GroupRescue, TakeoverPlan, WritesDetail } from '../api/standby-answers.ts'
+import { groupIn } from '../cli/groups.ts'
 
 /** Says what a takeover does to the data of one project or group. */
 export function copyLines(
@@ -12,22 +13,34 @@ export function copyLines(
   }: { readonly address: string; readonly ageMs?: number | null; readonly reason?: string | undefined },
   from: string,
   to: string,
+  writes?: WritesDetail,
 ): readonly string[] {
   return [
     ageMs == null
       ? `${to} does not say how old its copy is.`
       : `The copy on ${to} is ${lasting(ageMs)} old. That includes any time for which ${from} has been off.`,
     ...(reason ? [`The start will probably fail: ${reason}.`] : []),
-    `${address} starts on ${to} without the writes that ${from} has accepted since. Those are kept aside on ${from}, and never merged.`,
+    ...(writes ? [confirmationLine(writes, from, to)] : []),
+    `${address} starts on ${to} without the writes that ${from} has accepted since${writes ? ' that copy' : ''}. Those are kept aside on ${from}, and never merged.`,
   ]
+}
+
+/** The state may be stale on the survivor of two hosts and after a recovery, and may change while the user reads the question. */
+function confirmationLine({ state }: WritesDetail, from: string, to: string): string {
+  return state === 'confirming'
+    ? `Writes were being confirmed, as far as this node knows. The copy has all of those, but none that ${from} may have answered after losing touch with ${to}.`
+    : `Writes were not being confirmed, so the copy may lack writes that ${from} has answered.`
 }
 
 /** Says what a takeover in a cluster of two does to each group of a project. */
 export function riskLines({ own, other, groups }: TakeoverPlan, project: ProjectDetail): readonly string[] {
+  const writesOf = ({ name }: GroupRescue) => groupIn(project, name)?.standby?.writes
   const linesOf = (group: GroupRescue): readonly string[] =>
     group.step === 'takeover'
-      ? copyLines(group, other, own)
-      : [`${group.address} ${group.step === 'none' ? 'stays' : 'starts'} on ${own}.`]
+      ? copyLines(group, other, own, writesOf(group))
+      : [
+          `${group.address} ${group.step === 'none' ? 'stays' : 'starts'} on ${own}${writesOf(group) ? ', and answers writes without a standby' : ''}.`,
+        ]
   return [...groups.flatMap(linesOf), ...separationLines(project, other)]
 }
 

@@ -92,7 +92,7 @@ export function Standby({ project: { standby }, group }: Props): VNode | null {
   return (
     <Section title={joined(['Standby', group], ' of ')} note={`The data are on ${standby.holder}`}>
       <Table kind="states" columns={['Host', 'State', 'Details']} rows={[standby]}>
-        {({ node, state, text, ageMs }) => (
+        {({ node, state, text, ageMs, writes }) => (
           <tr>
             <th scope="row">{node === null ? 'none' : <Named kind="hosts" name={node} />}</th>
             <td>
@@ -101,6 +101,10 @@ export function Standby({ project: { standby }, group }: Props): VNode | null {
             <td>
               <Prose text={text} />
               {ageMs !== null && <small>The copy is {lasting(ageMs)} old</small>}
+              {writes &&
+                [`Writes: ${writes.state}; ${writes.text}`, ...writes.lines].map((line) => (
+                  <small key={line}>{line}</small>
+                ))}
             </td>
           </tr>
         )}

@@ -4,7 +4,7 @@ import { lackedOn } from '../../model/pool-contents.ts'
 import { allowsTakeover, dataHolderOf, epochOf, isPooled, type PooledProject } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
-import { type Cluster, nodeOf, sicknessOf, statusOf, troubleOf } from '../cluster.ts'
+import { type Cluster, currentReport, nodeOf, sicknessOf, statusOf, troubleOf } from '../cluster.ts'
 import { whyDown } from '../eligibility.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { hasCurrentCopy, poolReportOf } from './choosing.ts'
@@ -76,7 +76,17 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
       : ['filling', `${node} receives a copy`]
   }
   const lacked = lackedOn(project, node)
-  const hasCopy = `${node} has a current copy${lacked ? ` without ${lacked}` : ''}`
+  const copy = `${node} has a current copy${lacked ? ` without ${lacked}` : ''}`
+  if (project.wanted === 'running' && !allowsTakeover(project)) {
+    const isStarting = copiesOf(project).some(
+      (each) => (currentReport(project, each, cluster)?.state ?? 'working') === 'working',
+    )
+    if (isStarting) return ['filling', `${copy}, and confirms writes once the project is healthy`]
+    return standby.writes === 'catching-up'
+      ? ['filling', `${copy}, and is about to confirm writes`]
+      : ['alone', `${copy}, but confirms writes only once it keeps up and the project is healthy`]
+  }
+  const hasCopy = standby.writes === 'confirming' ? `${copy}, confirms writes` : copy
   const byHand = `${hasCopy}, and takes over on \`constellation projects takeover ${name}\``
   if (project.wanted !== 'running' || standby.takeover === 'manual') return ['manual', byHand]
   if (!isAutomatic(project, cluster))
@@ -108,7 +118,7 @@ function withoutHolder(project: PooledProject, cluster: Cluster): StandbyLine {
     ? `Check Docker on ${holder} if this lasts, or switch that host off`
     : `Bring ${holder} back, or make sure that it is off`
   const way = `${first} and run \`constellation projects takeover ${name}\``
-  return ['waiting', `${copyText(project, cluster)}. ${way}`]
+  return ['waiting', `${copyText(project, cluster)}${unconfirmedText(project)}. ${way}`]
 }
 
 function isFenced(project: PooledProject): boolean {
@@ -126,4 +136,9 @@ export function copyText(project: PooledProject, cluster: Cluster): string {
   if (copiedAtMs !== null)
     return `the copy on ${node} is ${lasting(Math.max(0, cluster.nowMs - copiedAtMs))} old`
   return currentEpoch === null ? `${node} has no copy` : `the copy on ${node} is less than half a minute old`
+}
+
+/** Returns the clause that says why a standby with `--confirm-writes` waits for a user; "" if that is not the reason. */
+export function unconfirmedText(project: PooledProject): string {
+  return allowsTakeover(project) ? '' : '; it may lack answered writes, since they were not being confirmed'
 }

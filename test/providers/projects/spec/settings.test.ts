@@ -67,6 +67,7 @@ const SAMPLES: Record<string, [string[], string[]]> = {
   standby_include: [['/srv', '[/a, data]'], ['[a/b]']],
   standby_exclude: [['/srv', '[./a, data]'], ['[../a]']],
   takeover: [['auto', 'manual'], ['true']],
+  confirm_writes: [['true', 'false'], ['n2']],
   allow_unset: [['true'], ['A']],
   middlewares: [['login', '[a.example.com=login, old@file]'], ['a,b']],
   healthy_within: [

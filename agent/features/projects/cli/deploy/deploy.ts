@@ -12,7 +12,7 @@ import { pathOf } from '../calls.ts'
 import { askToUnpublish, checkDomains } from '../domains/options.ts'
 import { groupIn } from '../groups.ts'
 import { goalAfter, type WatchGoal } from '../watching/goals.ts'
-import { thenStandby } from '../watching/standby-goal.ts'
+import { thenConfirming, thenStandby } from '../watching/standby-goal.ts'
 import { watchChange } from '../watching/watch.ts'
 import { firstBackupLines, withBackupSteps } from './backups.ts'
 import { DeployCommandLine } from './command-line.ts'
@@ -177,7 +177,7 @@ function goalOf(plan: DeployPlan, project: ProjectDetail, isStandbyNamed: boolea
     if (group && survival && (survival.isChanged || (isStandbyNamed && group.standby)))
       goal = thenStandby(goal, group, survival.takeover !== 'none')
   }
-  return goal
+  return thenConfirming(goal)
 }
 
 /** Returns the names of the variables that the files take from the caller's environment. */

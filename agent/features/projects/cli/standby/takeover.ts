@@ -30,6 +30,7 @@ export async function runTakeover(io: CliIo, address: string, options: AskingOpt
       { address, ageMs: standby?.ageMs ?? null, reason: standby?.obstacle },
       move?.from ?? '',
       move?.to ?? '',
+      standby?.writes,
     ),
     ...separationLines({ data }, move?.from),
     // A holder that answers is stopped first.
@@ -57,6 +58,9 @@ export async function runWithoutQuorum(io: CliIo, address: string, options: Aski
   await warnAndConfirm(io, address, options, [
     `${holder} cannot tell whether ${other ?? 'another host'} has taken over. Go ahead only if that host is off.`,
     `If it has taken over, ${address} runs twice, and all that is written on ${holder} is set aside when the hosts meet again.`,
+    ...(standby?.writes
+      ? ['It has --confirm-writes, so its writes may stay blocked until there is a quorum again.']
+      : []),
     ...(plan ? [`The other projects of ${holder} start too.`] : []),
   ])
   const project = await call<ProjectDetail>(api, pathOf(name, 'start-without-quorum'), { method: 'POST' })

@@ -5,6 +5,7 @@ import type { LogLine } from '../../logs/lines.ts'
 import { readLogs } from '../logs.ts'
 import { plainText } from '../words.ts'
 import type { ChangeVerdict } from './goals.ts'
+import { unconfirmedLines } from './standby-goal.ts'
 
 /** The end of watching. */
 export interface WatchResult extends Pick<ChangeVerdict, 'result' | 'text' | 'statesFailure'> {
@@ -31,6 +32,7 @@ export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: num
     return [
       ...probation,
       `Done${tookMs < 1000 ? '' : ` in ${lasting(tookMs)}`}: ${text}`,
+      ...unconfirmedLines(project),
       ...urls,
       ...leftOutLines(project),
     ]
@@ -38,6 +40,7 @@ export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: num
   if (result === 'waiting')
     return [
       `Waiting: ${text}`,
+      ...unconfirmedLines(project),
       `  constellation projects promote ${name}`,
       `  constellation projects rollback ${name}`,
       ...urls,

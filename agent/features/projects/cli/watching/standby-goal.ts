@@ -28,3 +28,22 @@ export function thenStandby(goal: WatchGoal, first: ProjectDetail, isWanted: boo
     return { result: 'open', text: `${done}, but is not protected: ${standby.text}`, isDoubtful: true }
   }
 }
+
+/** Extends a goal until writes are confirmed again. If that takes long, the change is done all the same, and `endLines` says what is missing. */
+export function thenConfirming(goal: WatchGoal): WatchGoal {
+  return (project) => {
+    const verdict = goal(project)
+    return verdict?.result === 'done' && unconfirmedLines(project).length > 0
+      ? { ...verdict, isDoubtful: true }
+      : verdict
+  }
+}
+
+/** Returns a line for each running group that has `--confirm-writes` and does not confirm them now. */
+export function unconfirmedLines(project: ProjectDetail | null): readonly string[] {
+  if (project?.summary.wanted !== 'running') return []
+  return (project.groups ?? [project]).flatMap(({ standby }) => {
+    if (standby?.writes === undefined || standby.writes.state === 'confirming') return []
+    return `Writes are not confirmed now: ${standby.writes.state === 'stalled' ? standby.writes.text : standby.text}`
+  })
+}

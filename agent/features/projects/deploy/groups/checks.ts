@@ -9,6 +9,7 @@ import type { Cluster } from '../../../../../providers/projects/schedule/cluster
 import { valuesFor } from '../../../../../providers/projects/schedule/host-values.ts'
 import { previewOf } from '../../../../../providers/projects/schedule/summary.ts'
 import { kib } from '../../../../../providers/projects/spec/bounds.ts'
+import { writesAcrossGroups } from '../../confirmed-writes/plan.ts'
 import type { ProjectInquiry } from '../inquiry.ts'
 
 /** With the history and the bundle, a transaction then stays below the 1.5 MiB that etcd accepts by default. */
@@ -24,6 +25,7 @@ export function refusalsAcrossGroups(
   return [
     ...lostOnAnyHost(whole, records, cluster),
     ...inTheWayOfPlain(whole, records, cluster),
+    ...writesAcrossGroups(whole, records),
     ...tooLarge(records),
   ]
 }

@@ -22,6 +22,7 @@ import { refusalsOfHosts } from '../../account/refusals.ts'
 import { inquireAddress, notesWithAddresses } from '../../addresses/plan.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployRequest } from '../../api/deploy/request.ts'
+import { inquireCoverage } from '../../confirmed-writes/plan.ts'
 import { withSplitNetworks } from '../../networks/plan.ts'
 import { planSubnets } from '../../networks/subnets.ts'
 import type { DeployInquiry, ProjectInquiry, WholeInquiry } from '../inquiry.ts'
@@ -68,6 +69,7 @@ export async function inquireGroups(
     const group = { ...part, ...(await inquireStandby(context, { ...part, survey }, signal)) }
     return {
       ...group,
+      ...(await inquireCoverage(context, group)),
       addressUse: await inquireAddress(context, request.placement?.address, signal),
       hostRefusals: await refusalsOfHosts(context, group, signal),
     }

@@ -14,7 +14,12 @@ import {
   poolReportOf,
   standbyCandidates,
 } from '../../../../../providers/projects/schedule/standby/choosing.ts'
-import { copyText, standbyStatusOf } from '../../../../../providers/projects/schedule/standby/status.ts'
+import {
+  copyText,
+  standbyStatusOf,
+  unconfirmedText,
+} from '../../../../../providers/projects/schedule/standby/status.ts'
+import { isStandbyReady } from '../../../../../providers/projects/schedule/standby/takeover.ts'
 import { argument } from '../../../../../runtime/words.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
@@ -36,7 +41,7 @@ export function waitingTakeover({ project, cluster }: ProjectFacts): readonly Fi
       finding('project-takeover-waits', {
         ...about,
         ...(unfit === null
-          ? { seen: `${down}, and ${copyText(project, cluster)}` }
+          ? { seen: `${down}, and ${copyText(project, cluster)}${unconfirmedText(project)}` }
           : explained(`${down}, and its standby ${node} cannot start it`, unfit)),
       }),
     ]
@@ -67,9 +72,11 @@ export function unprotected(facts: ProjectFacts): readonly Finding[] {
   const last = project.outcomes.findLast(({ kind }) => kind !== undefined)
   if (last?.kind === 'takeover' && last.result === 'done' && cluster.nowMs - last.atMs < TAKEOVER_TOLD_MS) {
     const seen = `${holder} has taken over ${titleOf(project)} with its standby copy`
-    return [finding('project-taken-over', { node: null, subject, seen })]
+    // The outcome says whether writes were being confirmed at that time.
+    const told = project.standby.writes ? explained(seen, last.text) : { seen }
+    return [finding('project-taken-over', { node: null, subject, ...told })]
   }
-  if (state === 'filling') return []
+  if (state === 'filling' || (project.standby.writes && isStandbyReady(project, cluster))) return []
   if (node === null || statusOf(cluster, node) !== 'up') {
     const seen = `${titleOf(project)} would not survive the loss of ${holder}: ${text}`
     return [finding('project-standby-missing', { node: node && ifCordoned(cluster, node), subject, seen })]

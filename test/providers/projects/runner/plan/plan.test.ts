@@ -14,6 +14,7 @@ import {
   type VersionPlan,
 } from '../../../../../providers/projects/runner/plan/plan.ts'
 import { LINKED } from '../../../../../providers/projects/runner/update/stop-first.ts'
+import { GATE_LABEL } from '../../../../../providers/reach/wishes.ts'
 import { safety } from '../../../../safety.ts'
 
 const bundleOf = (files: Record<string, string>) => ({
@@ -131,6 +132,18 @@ t.test('data are mounted from their places', async (t) => {
     })
   t.equal(inputs('shop_store'), inputs(), 'a volume that Compose has made is the same afterwards')
   t.not(inputs('moved'), inputs())
+})
+
+t.test('held answers label and replace only the routed containers', async (t) => {
+  const whole = plan({ services: { a: {} } })
+  const effectOn = (service: ServicePlan, holdsAnswers: boolean) => {
+    const bindings = { ...AROUND, holdsAnswers }
+    const { services } = creationOf(whole, service, bindings, { scale: 1, networks: new Set() })
+    return [services.a?.labels?.[GATE_LABEL], inputsOf(service, bindings) !== inputsOf(service, AROUND)]
+  }
+  t.same(effectOn({ ...first(whole), isRouted: true }, true), ['shop', true])
+  t.same(effectOn({ ...first(whole), isRouted: true }, false), [undefined, false])
+  t.same(effectOn(first(whole), true), [undefined, false])
 })
 
 t.test('a service joins the container that the agent names', async (t) => {

@@ -1,0 +1,93 @@
+/* What the plan of a deploy says about `--confirm-writes`, and where it refuses a promise that would be empty or false. */
+
+import { itemText } from '../../../../providers/projects/model/data-keys.ts'
+import { addressOf } from '../../../../providers/projects/model/groups.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { liveVersions } from '../../../../providers/projects/model/record.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { neededBy } from '../../../../providers/projects/schedule/dependencies.ts'
+import { isAutomatic } from '../../../../providers/projects/schedule/standby/takeover.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { Refusal } from '../api/deploy/answers.ts'
+import type { DeployChange } from '../deploy/effects.ts'
+import { knownItems } from '../deploy/image-volumes.ts'
+import type { DeployInquiry, ProjectInquiry, WholeInquiry } from '../deploy/inquiry.ts'
+import { coverageLines, coverageOf } from './coverage.ts'
+
+const OR_WITHOUT = 'or deploy with --no-confirm-writes'
+const TOGETHER = `keep the routed services and all local data in one group, ${OR_WITHOUT}`
+
+/** Reads what would be covered, if a group has the option or asks for it. */
+export async function inquireCoverage(
+  { store }: ProjectsContext,
+  { name, request, analysis: { shape, refusals } }: WholeInquiry,
+): Promise<Pick<DeployInquiry, 'coverage'>> {
+  const isWished = request.standby?.confirmsWrites ?? store.projects.values.get(name)?.standby?.writes
+  if (!isWished || refusals.length > 0) return {}
+  const coverage = await coverageOf(request.bundle, shape.split?.project ?? name, shape)
+  return coverage === null ? {} : { coverage }
+}
+
+/** Refuses the option for a group none of whose routes is covered. */
+export function coverageRefusals({ coverage }: DeployInquiry, { next, version }: DeployChange): Refusal[] {
+  if (!confirmsWrites(next) || coverage === undefined || coverage.covered.length > 0) return []
+  const { split, services } = version.shape
+  const others = coverage.uncovered.length > 0 ? `. It does not cover ${coverage.uncovered.join('; ')}` : ''
+  return [
+    {
+      where: null,
+      message: `--confirm-writes would cover nothing, since "${addressOf(next)}" has no route to a plain HTTP port${others}`,
+      remedy:
+        split && !services.some(({ isRouted }) => isRouted)
+          ? TOGETHER
+          : `add such a route, for example with --domain, ${OR_WITHOUT}`,
+    },
+  ]
+}
+
+/** An answer waits only for the pool of its own group. The files do not show every connection, so any data of another group count. */
+export function* writesAcrossGroups(
+  { groups }: ProjectInquiry,
+  records: readonly Project[],
+): Iterable<string> {
+  const confirming = records.find(confirmsWrites)
+  if (confirming === undefined) return
+  for (const other of records.filter((each) => each !== confirming)) {
+    const [inquiry, version] = [groups.find(({ name }) => name === other.name), liveVersions(other).at(-1)]
+    if (inquiry === undefined || version === undefined) continue
+    const item = knownItems(inquiry, version).find(({ scope }) => scope === 'local')
+    const routed = version.shape.services.find(({ isRouted }) => isRouted)
+    if (item !== undefined)
+      yield `--confirm-writes cannot cover what "${addressOf(confirming)}" may write to ${itemText(item.key)} in the group "${addressOf(other)}"; ${TOGETHER}`
+    else if (routed !== undefined && neededBy(other, records).has(confirming))
+      yield `--confirm-writes cannot cover what the routed service "${routed.name}" writes to the group "${addressOf(confirming)}"; ${TOGETHER}`
+  }
+}
+
+/** Returns the promise with its limits and costs; no line without the option. */
+export function promiseLines(
+  { coverage }: DeployInquiry,
+  { next, version }: DeployChange,
+  cluster: Cluster,
+): string[] {
+  const { standby } = next
+  if (standby?.writes === undefined) return []
+  return [
+    isAutomatic({ standby }, cluster)
+      ? 'writes are confirmed: an automatic takeover loses no covered write that was answered'
+      : 'writes are confirmed: a covered write is answered once the standby has it',
+    ...coverageLines(coverage ?? null, version.shape.split !== undefined),
+    `while the standby is away or too slow, writes are not confirmed, and a takeover ${isAutomatic({ standby }, cluster) ? 'needs your command' : 'loses them'}`,
+    ...(cluster.survivesVoterLoss ? [] : [voterWarning(next, cluster)]),
+  ]
+}
+
+function voterWarning(next: Project, { pair, neededVoters = [] }: Cluster): string {
+  const now = neededVoters.length > 0 ? `, now ${neededVoters.join(' or ')},` : ''
+  const until = pair ? ` or you run \`constellation projects takeover ${addressOf(next)}\`` : ''
+  return `warning: losing the voter${now} stops writes even if it is only the standby, until it returns${until}`
+}
+
+function confirmsWrites({ standby }: Project): boolean {
+  return standby?.isWanted === true && standby.writes !== undefined
+}
