@@ -94,6 +94,11 @@ export class Members {
     this.#reliefAt = Number.NEGATIVE_INFINITY
   }
 
+  /** `Reachability.excuse`. */
+  excuse(lateMs: number): void {
+    this.#reachability.excuse(lateMs)
+  }
+
   /** This node no longer leads: drops the order it was given. */
   forgetWish(): void {
     this.#wish = null

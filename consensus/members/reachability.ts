@@ -21,6 +21,8 @@ const FORMER_MAX = 64
 interface History {
   /** When it was last heard; null if never since `restart`. */
   lastHeard: number | null
+  /** By how much the leader's ticks have come late since then. */
+  excusedMs: number
   /** When its answers without a break began; null before the first one. */
   since: number | null
   /** It was lost and has not been heard since. */
@@ -50,16 +52,19 @@ export class Reachability {
   #of(id: NodeId): History {
     const known = this.#histories.get(id)
     if (known !== undefined) return known
-    const history: History = { lastHeard: null, since: null, isLost: false, returns: [] }
+    const history: History = { lastHeard: null, excusedMs: 0, since: null, isLost: false, returns: [] }
     this.#histories.set(id, history)
     return history
+  }
+
+  #isSilent({ lastHeard, excusedMs }: History, now: number): boolean {
+    return lastHeard !== null && now - lastHeard - excusedMs > this.#silentMs
   }
 
   /** A message came from the node. */
   heard(id: NodeId, now: number): void {
     const history = this.#of(id)
-    const { lastHeard } = history
-    if (history.isLost || (lastHeard !== null && now - lastHeard > this.#silentMs)) {
+    if (history.isLost || this.#isSilent(history, now)) {
       history.returns = [...history.returns, now].slice(-RETURNS_MAX)
       history.since = now
     } else {
@@ -67,6 +72,12 @@ export class Reachability {
     }
     history.isLost = false
     history.lastHeard = now
+    history.excusedMs = 0
+  }
+
+  /** A tick of the leader has come late. Its heartbeats follow the ticks, so the answers may be late by as much without being a break. */
+  excuse(lateMs: number): void {
+    for (const history of this.#histories.values()) history.excusedMs += lateMs
   }
 
   /** The connection to the node broke, or another node saw it fail. */
@@ -84,6 +95,7 @@ export class Reachability {
       history.lastHeard = null
       history.since = null
       history.isLost = false
+      history.excusedMs = 0
     }
   }
 
@@ -106,7 +118,7 @@ export class Reachability {
   isSettled(id: NodeId, now: number, settleMs = this.#settleMs): boolean {
     const history = this.#histories.get(id)
     if (history === undefined || history.since === null || history.isLost) return false
-    if (now - (history.lastHeard ?? now) > this.#silentMs) return false
+    if (this.#isSilent(history, now)) return false
     const neededMs = settleMs * SETTLE_GROWTH ** this.flaps(id, now)
     return now - history.since >= Math.min(neededMs, Math.max(settleMs, this.#settleMsMax))
   }

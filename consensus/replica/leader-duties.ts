@@ -11,10 +11,16 @@ const UNREACHABLE_TICKS = 3
 /** Ticks between two checks of who should vote. */
 const VOTER_CHECK_TICKS = 5
 
+interface LeaderDutiesOptions {
+  readonly tickMs: number
+  /** A longer time between two ticks means that this process was paused. */
+  readonly pauseMs: number
+}
+
 interface LeaderDutiesCollaborators {
   readonly isLeader: () => boolean
   readonly expiry: Omit<Expiry, 'applied'>
-  readonly members: Pick<Members, 'restart' | 'forgetWish' | 'manage'>
+  readonly members: Pick<Members, 'restart' | 'excuse' | 'forgetWish' | 'manage'>
   readonly transport: Pick<Transport, 'isConnected'>
   readonly writer: Pick<LogWriter, 'isStalled'>
   readonly log: Logger
@@ -25,14 +31,15 @@ interface LeaderDutiesCollaborators {
  * keys that nobody renews, and it keeps enough members voting. Times are milliseconds of the monotonic clock.
  */
 export class LeaderDuties {
+  readonly #tickMs: number
   readonly #pauseMs: number
   readonly #with: LeaderDutiesCollaborators
   #lastTick = 0
   #ticks = 0
   #unreachableTicks = 0
 
-  /** `pauseMs`: a longer time between two ticks means that this process was paused. */
-  constructor(pauseMs: number, collaborators: LeaderDutiesCollaborators) {
+  constructor({ tickMs, pauseMs }: LeaderDutiesOptions, collaborators: LeaderDutiesCollaborators) {
+    this.#tickMs = tickMs
     this.#pauseMs = pauseMs
     this.#with = collaborators
   }
@@ -67,6 +74,7 @@ export class LeaderDuties {
 
   /** Call at the beginning of every tick, on every node. */
   ticked(now: number): void {
+    if (this.#with.isLeader()) this.#with.members.excuse(Math.max(0, now - this.#lastTick - this.#tickMs))
     this.noticePause(now)
     this.#lastTick = now
     this.#ticks++

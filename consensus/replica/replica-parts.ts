@@ -115,7 +115,10 @@ export function composeReplica(
       limits: () => options.limitsIn?.(state()) ?? options,
     },
   )
-  const duties = new LeaderDuties(electionMs, { transport, isLeader, expiry, members, writer, log })
+  const duties = new LeaderDuties(
+    { tickMs, pauseMs: electionMs },
+    { transport, isLeader, expiry, members, writer, log },
+  )
   const onStatus = (listener: () => void): (() => void) => status.listen(listener)
   const orders = new MemberOrders({ members, participation, applier, isLeader, onStatus, pump })
 

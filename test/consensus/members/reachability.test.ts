@@ -136,3 +136,17 @@ t.test('how long a node must have answered can be asked for', async (t) => {
   t.equal(settledFor(200_000), true, 'also for longer than is ever asked of one that flaps')
   t.equal(settledFor(200_001), false)
 })
+
+t.test('late ticks of the leader excuse as much silence, once', async (t) => {
+  const b = bench()
+  b.answers('b', 2 * SETTLE)
+  b.pass(SILENT + 500)
+  b.reachability.excuse(1000)
+  t.ok(b.isSettled('b'))
+  t.ok(b.silentMs('b') > SILENT, 'the time that operators see is the real one')
+  b.answers('b', 100)
+  t.equal(b.flaps('b'), 0)
+  b.pass(SILENT + 500)
+  b.answers('b', 100)
+  t.equal(b.flaps('b'), 1)
+})

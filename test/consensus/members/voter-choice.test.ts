@@ -1,5 +1,6 @@
 import t from 'tap'
 import { CORDONS } from '../../../consensus/client.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { until } from '../../until.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 
@@ -197,6 +198,18 @@ t.test('a learner that comes and goes is not chosen until it has stayed', async 
     t.ok(tookMs >= 1600, `it had to stay for a while: ${Math.round(tookMs)} ms`)
     t.ok(!after.flapping || after.flaps > before.flaps, 'it has stayed')
   }
+  t.same(cluster.fatal, [])
+})
+
+t.test('a leader whose ticks come late does not blame the learners that it asks late', async (t) => {
+  const cluster = setUp(t)
+  // On this clock each tick takes four times as long as it should, which is still too short to count as a pause.
+  const clock = { ...systemClock, now: () => 4 * systemClock.now() }
+  const options = { ...GRACE, tickMs: 100 }
+  await cluster.found(1, { ...options, clock })
+  await cluster.client('a').setAutopilot({ serverStabilizationMs: 5000 })
+  for (const id of ['b', 'c']) await cluster.add(id, { expect: 0, ...options })
+  await become(cluster, 'abc')
   t.same(cluster.fatal, [])
 })
 
