@@ -4,6 +4,7 @@ import type { PoolStatus } from '../../../providers/projects/data/standby/status
 import { backupQueueOf } from '../../../providers/projects/model/backups/policy.ts'
 import type { ChangeOutcome } from '../../../providers/projects/model/project.ts'
 import { isVerification } from '../../../providers/projects/model/record.ts'
+import type { LocalWritesState } from '../../../providers/projects/model/standby.ts'
 import type { ProjectStore } from '../../../providers/projects/model/store.ts'
 import type { Cluster } from '../../../providers/projects/schedule/cluster.ts'
 import type { ProjectStatus } from '../../../providers/projects/schedule/summary.ts'
@@ -84,6 +85,7 @@ export function setUpMetrics(
 export function setUpPoolMetrics(
   host: Pick<Host, 'metrics' | 'isAccessOff'>,
   ownPools: () => ReadonlyMap<string, PoolStatus>,
+  ownWrites: () => ReadonlyMap<string, LocalWritesState>,
 ): void {
   const group = new MetricGroup(host.metrics, 'constellation_project_')
   const add = (
@@ -110,10 +112,7 @@ export function setUpPoolMetrics(
     'writes_state',
     'Projects with `--confirm-writes` that this host holds: `confirming`, `stalled`, `alone` or `catching-up`. With access control the label `project` is empty, and the value is the sum.',
     ['project', 'state'],
-    () =>
-      [...ownPools()].flatMap(([project, { writes }]): Series[] =>
-        writes ? [[host.isAccessOff() ? project : '', writes, 1]] : [],
-      ),
+    () => [...ownWrites()].map(([project, state]): Series => [host.isAccessOff() ? project : '', state, 1]),
   )
   add(
     'standby_age_seconds',

@@ -114,7 +114,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   )
   setUpFindings(host, store, scheduling.clusterOf)
   setUpPortFindings(host, context)
-  setUpWriteFindings(host, context, data.ownPools)
+  setUpWriteFindings(host, context, data.ownWrites)
   setUpUpdates(host, context)
   host.forecasts.set('project', async (signal) =>
     (await import('./forecast/forecast.ts')).projectForecast(host, context, signal),
@@ -143,5 +143,5 @@ export function setUp(host: Host<ProjectsOptions>): void {
   setUpMetrics(host, store, scheduling.clusterOf)
   setUpBackupMetrics(host, store, scheduling.clusterOf)
   setUpNetworkMetrics(host, () => runner?.clusterNetworks ?? null)
-  setUpPoolMetrics(host, data.ownPools)
+  setUpPoolMetrics(host, data.ownPools, data.ownWrites)
 }

@@ -1,6 +1,6 @@
 import type { DockerSource } from '../../../../providers/docker/source.ts'
-import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { LABELS, projectOfLabels, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
+import type { LocalWritesState } from '../../../../providers/projects/model/standby.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import { findCompose } from '../../../../providers/projects/runner/plan/compose-program.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
@@ -89,13 +89,13 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
 export function setUpWriteFindings(
   { findings, node }: Pick<Host, 'findings' | 'node'>,
   { store, clusterOf }: Pick<ProjectsContext, 'store' | 'clusterOf'>,
-  ownPools: () => ReadonlyMap<string, PoolStatus>,
+  ownWrites: () => ReadonlyMap<string, LocalWritesState>,
 ): void {
   findings.add({
     find: async () => {
       const stalled = [...store.projects.values.values()].filter(
         ({ name, standby, wanted }) =>
-          standby?.writes && wanted === 'running' && ownPools().get(name)?.writes === 'stalled',
+          standby?.writes && wanted === 'running' && ownWrites().get(name) === 'stalled',
       )
       if (stalled.length === 0) return []
       const { blockedWrites } = await import('./rules/writes.ts')

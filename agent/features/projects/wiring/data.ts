@@ -4,6 +4,7 @@ import type { SurveyQuestion } from '../../../../providers/projects/data/host-su
 import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { type DataSurvey, type HostSurvey, surveyOf } from '../../../../providers/projects/data/survey.ts'
 import { RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
+import type { LocalWritesState } from '../../../../providers/projects/model/standby.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
@@ -26,6 +27,8 @@ export interface ProjectsData {
   readonly pools: ClusterPools
   /** Returns the status of this host's own pools by project, for metrics. */
   ownPools(): ReadonlyMap<string, PoolStatus>
+  /** As `Confirmers.states`. */
+  ownWrites(): ReadonlyMap<string, LocalWritesState>
   /**
    * Asks all hosts that run projects what they have of one. It changes nothing, and never rejects.
    * `folder` is where the Compose file lies for a caller on this host. With `isFolderOnAll`, each host looks at that path.
@@ -89,6 +92,7 @@ export function setUpData(
   return {
     own: own ?? null,
     pools: new ClusterPools(host),
+    ownWrites: () => own?.ownWrites() ?? new Map(),
     ownPools: () => own?.ownPools() ?? new Map(),
     survey,
   }

@@ -17,12 +17,15 @@ import type { PoolStatus } from '../../../../providers/projects/data/standby/sta
 import { Storage } from '../../../../providers/projects/data/storage.ts'
 import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
 import { hasPools } from '../../../../providers/projects/model/pooled.ts'
+import type { LocalWritesState } from '../../../../providers/projects/model/standby.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import type { WriteConfirmer } from '../../../../providers/reach/gate/types.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import { abortable } from '../../../../runtime/wait.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
@@ -54,6 +57,8 @@ export interface OwnProjectData {
   readonly standbys: () => Standbys
   /** Returns the status of this host's pools by project. */
   ownPools(): ReadonlyMap<string, PoolStatus>
+  /** As `Confirmers.states`. */
+  ownWrites(): ReadonlyMap<string, LocalWritesState>
 }
 
 /** Has this host answer the surveys of the report `report`, take part in moves, and keep standby copies. */
@@ -128,7 +133,7 @@ export function setUpOwnData(
       }),
   })
   const standbys = () => pools().standbys
-  host.views.writeConfirmer = { confirm: (project, signal) => pools().confirmers.confirm(project, signal) }
+  offerConfirmer(host, () => pools().confirmers)
   const survey = async (question: SurveyQuestion, signal: AbortSignal): Promise<HostSurvey> =>
     pools().withPools(await surveyHost(own, question, signal), question.name, signal)
   host.reports.offer(report, (question, _from, signal) =>
@@ -180,15 +185,35 @@ export function setUpOwnData(
   return {
     ...{ host: own, engine, standbys },
     local: new LocalData(own, standbys, links),
+    ownWrites: () => peek()?.confirmers.states ?? new Map(),
     ownPools: () =>
       new Map(
         peek()
-          ?.standbys.keepers.keys()
-          .flatMap((name) => {
-            const status = pools().statusOf(name)
-            return status ? [[name, status] as const] : []
-          }),
+          ?.standbys.keepers.entries()
+          .flatMap(([name, { status }]) => (status ? [[name, status] as const] : [])),
       ),
+  }
+}
+
+/** Connects the gate. Its tunnels start before the projects and stop after them, and must not start the pools at those times. */
+export function offerConfirmer(host: Pick<Host, 'run' | 'views'>, confirmer: () => WriteConfirmer): void {
+  const started = Promise.withResolvers<void>()
+  let isStopped = false
+  host.run('the confirmation of writes', {
+    start: async () => {
+      isStopped = false
+      started.resolve()
+    },
+    stop: async () => {
+      isStopped = true
+    },
+  })
+  host.views.writeConfirmer = {
+    async confirm(project, signal) {
+      await abortable(started.promise, signal)
+      if (isStopped) throw new Error('the agent is stopping')
+      await confirmer().confirm(project, signal)
+    },
   }
 }
 

@@ -22,7 +22,6 @@ export interface OwnPools {
   readonly standbys: Standbys
   readonly confirmers: Confirmers
   readonly host: PoolHost
-  statusOf(project: string): PoolStatus | null | undefined
   answer(question: PoolQuestion, signal: AbortSignal): unknown
   withPools(survey: HostSurvey, project: string, signal: AbortSignal): Promise<HostSurvey>
   stop(): Promise<void>
@@ -84,12 +83,13 @@ export function startOwnPools(
     now: () => own.now().uptimeMs,
     timers: clock,
   })
-  const statusOf: OwnPools['statusOf'] = (project) => {
-    const [status, writes] = [standbys.keepers.get(project)?.status, confirmers.stateOf(project)]
+  const statusOf = (project: string): PoolStatus | null | undefined => {
+    const [status, writes] = [standbys.keepers.get(project)?.status, confirmers.states.get(project)]
     return status && writes ? { ...status, writes } : status
   }
   return {
-    ...{ standbys, confirmers, statusOf },
+    standbys,
+    confirmers,
     host: own,
     answer(question, signal) {
       switch (question.kind) {

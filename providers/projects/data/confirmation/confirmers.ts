@@ -1,4 +1,3 @@
-import { ProjectError } from '../../model/errors.ts'
 import type { LocalWritesState } from '../../model/standby.ts'
 import { type ConfirmerCollaborators, ProjectConfirmer } from './project-confirmer.ts'
 import { confirmsOn } from './rules.ts'
@@ -8,7 +7,6 @@ export class Confirmers {
   readonly #with: ConfirmerCollaborators
   readonly #byProject = new Map<string, ProjectConfirmer>()
   readonly #unsubscribe: () => void
-  #isStopped = false
 
   constructor(collaborators: ConfirmerCollaborators) {
     this.#with = collaborators
@@ -17,20 +15,22 @@ export class Confirmers {
   }
 
   async stop(): Promise<void> {
-    this.#isStopped = true
     this.#unsubscribe()
     await Promise.all(this.#byProject.values().map((each) => each.stop()))
   }
 
   /** Resolves once all that a project has written so far may be acknowledged. @throws ProjectError `PRJ_FAILED`, the reason of the signal */
   async confirm(project: string, signal: AbortSignal): Promise<void> {
-    if (this.#isStopped) throw new ProjectError('PRJ_FAILED', 'the agent is stopping')
     await this.#of(project).confirm(signal)
   }
 
-  /** Returns the state of a project with `--confirm-writes` that this host holds; otherwise undefined. */
-  stateOf(project: string): LocalWritesState | undefined {
-    return this.#byProject.get(project)?.held.state
+  /** The states of the projects with `--confirm-writes` that this host holds, also of those whose pool is not open yet. */
+  get states(): ReadonlyMap<string, LocalWritesState> {
+    return new Map(
+      this.#byProject
+        .entries()
+        .flatMap(([name, { held }]) => (held.state ? [[name, held.state] as const] : [])),
+    )
   }
 
   #of(project: string): ProjectConfirmer {

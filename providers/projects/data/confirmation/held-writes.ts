@@ -61,6 +61,7 @@ export interface WritesChange {
 export class HeldWrites {
   readonly #node: string
   readonly #with: HeldWritesCollaborators
+  readonly #createdAtMs: number
   /** Oldest first. */
   readonly #waits = new Set<Wait>()
   #project: Project | null = null
@@ -77,13 +78,14 @@ export class HeldWrites {
   constructor(node: string, collaborators: HeldWritesCollaborators) {
     this.#node = node
     this.#with = collaborators
+    this.#createdAtMs = collaborators.now()
   }
 
-  /** Undefined unless this host is the holder of a project with the option, or has not read the record yet. */
+  /** Undefined unless this host is the holder of a project with the option, or has been unable to read the record. */
   get state(): LocalWritesState | undefined {
-    if (this.#index < 0) return 'stalled'
+    if (this.#index < 0) return this.#with.now() - this.#createdAtMs >= STALL_MS ? 'stalled' : undefined
     if (!confirmsOn(this.#project, this.#node)) return undefined
-    const isStalled = this.#treatment === 'wait' && this.#isSilentSince(this.#waitingSinceMs)
+    const isStalled = this.#treatment === 'wait' && this.#isSilent
     return isStalled ? 'stalled' : this.#project.standby.writes
   }
 
@@ -130,6 +132,7 @@ export class HeldWrites {
     const project = this.#project
     if (this.#with.now() >= this.#nextTrialAtMs) this.#nextTrialAtMs = Number.NEGATIVE_INFINITY
     for (const wait of this.#waits) this.#request(wait)
+    if (!confirmsOn(project, this.#node)) this.#doubtfulSinceMs = Number.POSITIVE_INFINITY
     if (!confirmsOn(project, this.#node) || isBeingTakenOver(project)) return null
     const writes = this.#nextState(project, cluster)
     return writes === null ? null : { next: withStandby(project, { writes }), index: this.#index }
@@ -149,8 +152,7 @@ export class HeldWrites {
       condition === 'well' ? Number.POSITIVE_INFINITY : Math.min(this.#doubtfulSinceMs, nowMs)
     const isLost =
       condition === 'leaving' ||
-      (condition === 'doubtful' &&
-        this.#isSilentSince(Math.min(this.#doubtfulSinceMs, this.#waitingSinceMs))) ||
+      (condition === 'doubtful' && this.#isSilent) ||
       nowMs - this.#waitingSinceMs >= WAIT_MS_MAX
     if (this.#isRewound) return 'alone'
     if (writes !== 'alone' && isLost) return needsTakeover(project, cluster) ? null : 'alone'
@@ -184,7 +186,8 @@ export class HeldWrites {
     return Math.max(this.#oldest?.sinceMs ?? Number.POSITIVE_INFINITY, this.#firstSeenAtMs)
   }
 
-  #isSilentSince(sinceMs: number): boolean {
+  get #isSilent(): boolean {
+    const sinceMs = Math.min(this.#doubtfulSinceMs, this.#waitingSinceMs)
     return this.#with.now() - Math.max(sinceMs, this.#with.progressAtMs()) >= STALL_MS
   }
 

@@ -86,7 +86,11 @@ export class ProjectConfirmer {
     const call = { signal, timeoutMs: CALL_MS }
     this.#isLooking = true
     if (stored !== this.#readAt) {
-      const read = await record.read('consistent', call)
+      const read = await record.read('consistent', call).catch((error) => {
+        // Without a leader nothing can be written, but the standby can still confirm.
+        this.held.step(clusterOf())
+        throw error
+      })
       if (read.value === null && read.index > 0)
         throw new ProjectError('PRJ_FAILED', 'the record cannot be decoded')
       this.held.see(read)

@@ -18,10 +18,10 @@ export function treatmentOf(project: Project | null, node: string): Treatment {
   return writes === 'alone' ? 'pass' : 'wait'
 }
 
-/** Tells whether a host has just switched over. Its last snapshot was created after the containers had stopped, and so has all writes. */
+/** Tells whether a host has just switched over or left its pool. The last copy began after the containers had stopped, and so has all writes. */
 export function hasHandedOver(project: Project | null, node: string): boolean {
   const { kind, step, from } = project?.move ?? {}
-  return kind === 'switchover' && step === 'starting' && from === node
+  return (kind === 'switchover' || kind === 'release') && step === 'starting' && from === node
 }
 
 /** Tells whether a host is the holder of a project with `--confirm-writes`. */

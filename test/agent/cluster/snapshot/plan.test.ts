@@ -428,7 +428,8 @@ t.test('a restored record knows what has happened to its images and its pool sin
   })
   t.same(recordOf(updated).autoUpdate.skipped, ['a', 'b'])
   const beforeMs = Date.now()
-  const revived = plan(shop({ standby: { inheritedUntilMs: 0 } }), { isOwn: true })
+  const revived = plan(shop({ standby: { inheritedUntilMs: 0, writes: 'confirming' } }), { isOwn: true })
+  t.equal(recordOf(revived).standby.writes, 'alone')
   t.ok(
     recordOf(revived).standby.inheritedUntilMs >= beforeMs,
     'the next versions reuse numbers that snapshots may have',

@@ -184,7 +184,7 @@ t.test('blocked writes are visible without a quorum', async (t) => {
   setUpWriteFindings(
     { node: 'n1', findings: { add: (each) => sources.push(each) } },
     context,
-    () => new Map([['shop', world.pools.n1]]),
+    () => new Map([['shop', world.pools.n1?.writes ?? 'confirming']]),
   )
   t.match((await cli('projects shop')).out, /Writes: +confirming: .*\n +covered: .*the default route \(web\)/)
   t.same(await sources[0].find(), [])

@@ -78,10 +78,15 @@ t.test('metrics name projects only without access control', async (t) => {
     ['b', poolWith([], { ageMs: 3000, space })],
   ])
   let isAccessOff = true
-  setUpPoolMetrics({ metrics, isAccessOff: () => isAccessOff }, () => pools)
+  setUpPoolMetrics(
+    { metrics, isAccessOff: () => isAccessOff },
+    () => pools,
+    () => new Map(pools.keys().map((name) => [name, 'stalled'] as const)),
+  )
   t.match(await metrics.metrics(), 'standby_age_seconds{project="b"} 3')
   isAccessOff = false
   t.same((await metrics.metrics()).match(/^\w.*/gm), [
+    'constellation_project_writes_state{project="",state="stalled"} 2',
     'constellation_project_standby_age_seconds{project=""} 4',
     'constellation_project_pool_used_bytes{project=""} 10',
   ])

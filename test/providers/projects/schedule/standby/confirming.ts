@@ -1,6 +1,5 @@
 /* Faults and commands that are aimed at the states of `--confirm-writes`. */
 
-import { isBeingTakenOver } from '../../../../../providers/projects/model/pooled.ts'
 import { versionOf } from '../../../../../providers/projects/model/record.ts'
 import type { StandbyWish } from '../../../../../providers/projects/schedule/standby/wish.ts'
 import { demand } from './invariants.ts'
@@ -26,7 +25,8 @@ export function confirmingActions(
     if (writes() === 'confirming' && !project?.move && status?.node && holder.running !== null)
       play(holder.name, status.node)
   }
-  const takeoverBegins = (): boolean => model.reaches(() => isBeingTakenOver(model.record), 50)
+  const isTakingOver = (): boolean => model.record.move?.step === 'copying'
+  const takeoverBegins = (): boolean => model.reaches(isTakingOver, 50)
   const [cycleMs, state] = [pick([1_000, 3_000, 8_000, 40_000]), pick(['alone', 'catching-up', 'confirming'])]
   const fault = pick(['restarting', 'restarting', 'off', 'frozen', 'astray'] as const)
   if (writes() === undefined)
@@ -44,8 +44,8 @@ export function confirmingActions(
       redeploy({ on: standby })
     }),
     'the standby is lost': scene((_holder, standby) => {
-      writers.isIdle = model.random() < 0.5
-      if (model.set(standby, 'off').hasQuorum)
+      writers.isIdle = true
+      if (model.pass(pick([0, 3, 3])).set(standby, 'off').hasQuorum)
         demand(
           model.reaches(() => writes() === 'alone', 15),
           'the loss of the standby is not recorded',
@@ -62,6 +62,14 @@ export function confirmingActions(
         .pass(pick([1, 2, 25]))
         .set(holder, 'up')
     }),
+    'the standby hangs, and again while it catches up': scene(() => {
+      writers.cycleMs = 40_000
+      model.pass(35)
+      writers.cycleMs = 0
+      model.reaches(() => writes() === 'catching-up', 30)
+      writers.cycleMs = 40_000
+      model.pass(35)
+    }),
     'the holder dies just after it has gone alone': scene((holder, standby) => {
       model.set(standby, 'restarting').reaches(() => writes() === 'alone', 10)
       model.pass(3).set(holder, 'off').set(standby, 'up').pass(30)
@@ -70,7 +78,7 @@ export function confirmingActions(
       (holder, standby) => {
         model.set(holder, 'astray').reaches(() => model.running === '', 15)
         model.host(holder).waiveLease()
-        if (takeoverBegins()) model.reaches(() => !isBeingTakenOver(model.record), 10)
+        if (takeoverBegins()) model.reaches(() => !isTakingOver(), 10)
         model.set(standby, 'astray').pass(8).set(standby, 'up').set(holder, 'up')
       },
     ),

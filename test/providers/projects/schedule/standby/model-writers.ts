@@ -1,5 +1,5 @@
 import type { WritesChange } from '../../../../../providers/projects/data/confirmation/held-writes.ts'
-import { dataHolderOf, epochOf, isBeingTakenOver } from '../../../../../providers/projects/model/pooled.ts'
+import { dataHolderOf, epochOf } from '../../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { demand } from './invariants.ts'
 import type { StandbyModel } from './model.ts'
@@ -73,7 +73,14 @@ export class ModelWriters {
       this.states.push(is)
       this.#model.invariants.reached.add(`from ${was} to ${is}`)
     }
-    if (was === undefined || !isBeingTakenOver(before) || epochOf(project) === epochOf(before)) return
+    if (
+      project.move?.kind === 'takeover' &&
+      project.move.step === 'copying' &&
+      before.move?.id === project.move.id
+    )
+      demand(was === is, 'the state changes during a takeover')
+    if (was === undefined || !before.move?.kind?.endsWith('takeover') || epochOf(project) === epochOf(before))
+      return
     if (before.move?.kind !== 'takeover' && was !== 'confirming') return
     const base = this.#model.holder.keeper.poolOf(project).find(project.standby?.epochs.at(-1)?.base)
     const volume = this.#volumeOf(before)

@@ -6,7 +6,12 @@ import { moved } from '../../../../../providers/projects/schedule/move-command.t
 import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
 import { safety } from '../../../../safety.ts'
 import { StandbyModel } from './model.ts'
-import { FIRST_SEED_WITH_SHUTDOWNS, FIRST_SEED_WITH_SICKNESS, StandbySimulation } from './simulation.ts'
+import {
+  FIRST_SEED_WITH_SHUTDOWNS,
+  FIRST_SEED_WITH_SICKNESS,
+  FIRST_SEED_WITH_WRITERS,
+  StandbySimulation,
+} from './simulation.ts'
 import { killHolder } from './trials.ts'
 
 const SEEDS = Number(process.env.CONSTELLATION_TEST_SEEDS ?? 40)
@@ -79,6 +84,25 @@ t.test('holders whose Docker or disk fails', { timeout: 600_000 }, async (t) => 
   for (let run = 0; run < SEEDS / 2; run++) {
     const simulation = new StandbySimulation(FIRST_SEED_WITH_SICKNESS + run)
     t.equal(simulation.run(), null, safety(`run ${run} has one writer, on the right data`))
+    for (const each of simulation.model.invariants.reached) unreached.delete(each)
+  }
+  t.same([...unreached], [])
+})
+
+t.test('a project with --confirm-writes', { timeout: 600_000 }, async (t) => {
+  const unreached = new Set([
+    ...['from alone to catching-up', 'from catching-up to confirming', 'from catching-up to alone'],
+    ...['from confirming to alone', 'from confirming to undefined', 'from undefined to alone'],
+    ...[
+      'writes stalled',
+      'a late write of the holder fails',
+      'confirmed takeover',
+      'confirmed forced-takeover',
+    ],
+  ])
+  for (let run = 0; run < SEEDS / 2; run++) {
+    const simulation = new StandbySimulation(FIRST_SEED_WITH_WRITERS + run, run % 4 === 1)
+    t.equal(simulation.run(), null, safety(`run ${run} loses no acknowledged write in a takeover`))
     for (const each of simulation.model.invariants.reached) unreached.delete(each)
   }
   t.same([...unreached], [])
