@@ -5,12 +5,14 @@ import type { HelperError, HelperErrorCode } from '../helpers/errors.ts'
  * `POOL_UNSUPPORTED`: this host cannot have pools. `POOL_MISSING`: the pool does not exist. `POOL_NO_ROOM`: the disk is too full.
  * `POOL_BAD_INCREMENT`: a stream does not fit its parent. `POOL_AWAY`: the helper container has ended or does not answer, so another
  * try may succeed. `POOL_DISCARDED`: a pool snapshot may not be of one moment, and was deleted. `POOL_FAILED`: a program has failed.
+ * `POOL_SMALL_NODES`: only a pool with large tree nodes can store these data.
  */
 export type PoolErrorCode =
   | 'POOL_UNSUPPORTED'
   | 'POOL_MISSING'
   | 'POOL_NO_ROOM'
   | 'POOL_BAD_INCREMENT'
+  | 'POOL_SMALL_NODES'
   | 'POOL_AWAY'
   | 'POOL_DISCARDED'
   | 'POOL_FAILED'

@@ -65,8 +65,8 @@ export class HostPools implements Pools {
     return new HostPool(name, this.#helper, this.#engine)
   }
 
-  create(name: string, dataBytes: number, signal: AbortSignal): Promise<void> {
-    return this.#ask('create', [name, dataBytes], signal)
+  create(name: string, dataBytes: number, signal: AbortSignal, needsLargeNodes = false): Promise<void> {
+    return this.#ask('create', [name, dataBytes, needsLargeNodes], signal)
   }
 
   async delete(name: string, signal: AbortSignal): Promise<void> {

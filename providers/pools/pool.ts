@@ -36,6 +36,8 @@ export interface PoolSpace {
   readonly usedBytes: number
   /** `tight`: the pool should grow and cannot. `full`: it cannot grow, and writes are about to fail. */
   readonly pressure: 'none' | 'tight' | 'full'
+  /** The pool has tree nodes of 4 KiB, so any other pool can store its extended attributes and symbolic links. */
+  readonly hasSmallNodes?: boolean
 }
 
 export interface SnapshotOrder {
@@ -114,8 +116,8 @@ export interface Pools {
   list(signal: AbortSignal): Promise<readonly string[]>
   /** Returns a pool without checking that it exists. Its methods throw `POOL_MISSING` if it does not. */
   get(name: string): Pool
-  /** Creates a pool with room for so much data, unless it exists. */
-  create(name: string, dataBytes: number, signal: AbortSignal): Promise<void>
+  /** Creates a pool with room for so much data, unless it exists. With `needsLargeNodes` it is slower, but stores what a usual btrfs does. */
+  create(name: string, dataBytes: number, signal: AbortSignal, needsLargeNodes?: boolean): Promise<void>
   /** Deletes a pool with all its data, if it exists. */
   delete(name: string, signal: AbortSignal): Promise<void>
   /** Returns why a pool takes no writes, as after errors of its disk; null if it takes them, or is only full. */

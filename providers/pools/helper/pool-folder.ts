@@ -101,10 +101,11 @@ export class PoolFolder {
     return (await readdir(ROOT)).filter((name) => POOL_NAME.test(name) && this.#find(name) !== null).sort()
   }
 
-  create({ signal }: HelperCall, name: string, dataBytes: number): Promise<void> {
+  create({ signal }: HelperCall, name: string, dataBytes: number, needsLargeNodes: boolean): Promise<void> {
     return this.#changes.run(async () => {
       signal.throwIfAborted()
-      if (this.#find(name) === null) await this.#create(name, Math.ceil(poolBytesFor(dataBytes) / MIB) * MIB)
+      if (this.#find(name) === null)
+        await this.#create(name, Math.ceil(poolBytesFor(dataBytes) / MIB) * MIB, needsLargeNodes)
       await this.#find(name)?.storage.mount()
     })
   }
@@ -154,13 +155,13 @@ export class PoolFolder {
     )
   }
 
-  async #create(name: string, bytes: number): Promise<void> {
+  async #create(name: string, bytes: number, needsLargeNodes: boolean): Promise<void> {
     const { problem } = await this.support()
     if (problem !== null) throw new PoolError('POOL_UNSUPPORTED', problem)
     await this.#unfinished.erase()
     try {
       await allocations.run(() => {
-        if (bytes <= spareBytes()) return this.#unfinished.format(bytes)
+        if (bytes <= spareBytes()) return this.#unfinished.format(bytes, needsLargeNodes)
         const lack = `the pool needs ${bytes / MIB} MiB, and the disk of ${this.#hostRoot} can spare ${spareBytes() / MIB} MiB`
         throw new PoolError('POOL_NO_ROOM', `${lack}; free some room there`)
       })

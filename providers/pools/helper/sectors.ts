@@ -8,7 +8,13 @@ import { readOrEmpty } from '../../../runtime/read.ts'
 import { PoolError } from '../errors.ts'
 import { NEW_POOL_REMEDY, SECTOR_BYTES } from '../pool.ts'
 
-const SUPERBLOCK = { at: 65_536, magicAt: 64, sectorBytesAt: 144, magic: '_BHRfS_M' } as const
+const SUPERBLOCK = {
+  at: 65_536,
+  magicAt: 64,
+  sectorBytesAt: 144,
+  nodeBytesAt: 148,
+  magic: '_BHRfS_M',
+} as const
 
 /** Returns the sizes of sectors that the loaded btrfs can mount, smallest first. Before Linux 5.11 the list is empty. */
 export function mountableSectorBytes(
@@ -21,11 +27,20 @@ export function mountableSectorBytes(
 }
 
 /** Reads the size of the sectors from an image; undefined if it holds no btrfs. */
-export async function sectorBytesOf(image: string): Promise<number | undefined> {
-  const { at, magic, magicAt, sectorBytesAt } = SUPERBLOCK
+export function sectorBytesOf(image: string): Promise<number | undefined> {
+  return readSuperblock(image, SUPERBLOCK.sectorBytesAt)
+}
+
+/** Reads the size of the tree nodes from an image; undefined if it holds no btrfs. */
+export function nodeBytesOf(image: string): Promise<number | undefined> {
+  return readSuperblock(image, SUPERBLOCK.nodeBytesAt)
+}
+
+async function readSuperblock(image: string, fieldAt: number): Promise<number | undefined> {
+  const { at, magic, magicAt } = SUPERBLOCK
   await using file = await open(image)
-  const { buffer } = await file.read({ buffer: Buffer.alloc(sectorBytesAt + 4), position: at })
-  return buffer.indexOf(magic) === magicAt ? buffer.readUInt32LE(sectorBytesAt) : undefined
+  const { buffer } = await file.read({ buffer: Buffer.alloc(fieldAt + 4), position: at })
+  return buffer.indexOf(magic) === magicAt ? buffer.readUInt32LE(fieldAt) : undefined
 }
 
 /** @throws PoolError `POOL_UNSUPPORTED` if the sectors of an image are why this kernel cannot mount it */

@@ -8,9 +8,10 @@ import { flush, logFailure, run } from '../../helpers/inside/programs.ts'
 import type { PoolSpace } from '../pool.ts'
 import { MOUNT_NAME } from '../protocol.ts'
 import { mountImage } from './devices.ts'
-import { mountableSectorBytes, sectorBytesOf } from './sectors.ts'
+import { mountableSectorBytes, nodeBytesOf, sectorBytesOf } from './sectors.ts'
 import { extendImage, ImageGrowth, isOnZfs, pressureAt, spareBytes } from './space.ts'
 import { commitDeletions, deleteSubvolume, deleteSubvolumesIn, isOnBtrfs, isSubvolume } from './subvolumes.ts'
+import { SMALL_NODE_BYTES, sizeOptions, withNodeCause } from './tree-nodes.ts'
 
 /** The target of the link `live` while there are no data for containers. Docker cannot create folders through a dangling link. */
 export const NO_LIVE = 'unavailable'
@@ -27,6 +28,7 @@ export class PoolStorage {
   readonly #isSparse: () => Promise<boolean>
   readonly #mounts = new SerialQueue()
   #isPrepared = false
+  #hasSmallNodes = false
   #committing: Promise<void> | null = null
   #growth: ImageGrowth | null = null
   #measured = { bytes: 0, at: Number.NEGATIVE_INFINITY }
@@ -44,16 +46,15 @@ export class PoolStorage {
     return existsSync(this.#image) || existsSync(this.#subvolume)
   }
 
-  async format(bytes: number): Promise<void> {
+  async format(bytes: number, needsLargeNodes = false): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 })
     await symlink(NO_LIVE, join(this.path, 'live'))
     if (await isOnBtrfs(this.#folder))
       return void (await run(['btrfs', 'subvolume', 'create', this.#subvolume]))
     await writeFile(this.#image, '', { mode: 0o600 })
     await extendImage(this.#image, bytes, await this.#isSparse())
-    const [sectorBytes] = mountableSectorBytes()
-    const sectors = sectorBytes === undefined ? [] : ['--sectorsize', `${sectorBytes}`]
-    await run(['mkfs.btrfs', '--quiet', '--nodiscard', ...sectors, this.#image])
+    const sizes = sizeOptions(mountableSectorBytes()[0], needsLargeNodes)
+    await run(['mkfs.btrfs', '--quiet', '--nodiscard', ...sizes, this.#image])
   }
 
   /** Returns the size of the image's sectors; undefined if the pool has no readable image. */
@@ -70,6 +71,7 @@ export class PoolStorage {
       await this.#growth?.stop()
       if (existsSync(this.#image)) {
         const isSparse = await this.#isSparse()
+        this.#hasSmallNodes = (await nodeBytesOf(this.#image)) === SMALL_NODE_BYTES
         if (!isMounted) await mountImage(this.#image, this.path, isSparse)
         this.#growth = await ImageGrowth.start(this.#image, this.path, isSparse)
       } else if (!isMounted) await this.#mountSubvolume()
@@ -107,7 +109,14 @@ export class PoolStorage {
         .finally(() => {
           this.#committing = null
         })
-    return space
+    return { ...space, hasSmallNodes: this.#hasSmallNodes }
+  }
+
+  /** Throws the error of a failed copy into the pool, or `POOL_SMALL_NODES` if that is its cause. */
+  async explain(error: Error): Promise<never> {
+    const explained = this.#hasSmallNodes ? withNodeCause(error) : error
+    // btrfs reports an attribute that is too large as it reports a full disk.
+    throw explained === error || (await this.maintain()).pressure === 'full' ? error : explained
   }
 
   async #nativeSpace(): Promise<PoolSpace> {

@@ -162,7 +162,7 @@ export class StoredPool {
       }
       await this.#hiding(snapshot, async () =>
         receiveSnapshot(call, this.#path, snapshot, await this.#parent(parent)),
-      )
+      ).catch((error) => this.#storage.explain(error))
     })
   }
 
@@ -189,7 +189,8 @@ export class StoredPool {
   }
 
   copy(call: HelperCall, order: PathCopyOrder): Promise<void> {
-    return this.#copier.copy(call, order)
+    const copied = this.#copier.copy(call, order)
+    return order.direction === 'in' ? copied.catch((error) => this.#storage.explain(error)) : copied
   }
 
   #change<T>({ signal }: HelperCall, work: () => Promise<T>): Promise<T> {

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { PoolError } from '../../../providers/pools/errors.ts'
 import type { Pools } from '../../../providers/pools/pool.ts'
@@ -9,7 +9,7 @@ import { until } from '../../../test/until.ts'
 export const POSTGRES_PROGRAMS = '/usr/lib/postgresql/15/bin'
 const ROUND_MS = 5000
 const MEGABYTES_PER_SCALE = 15.7
-const GOALS = { ratio: 0.4, pauseMs: 300 }
+const GOALS = { ratio: 0.55, kibPerCommit: 45, pauseMs: 300 }
 const SERVER = `test -d /data/db || initdb -N -U postgres /data/db; exec postgres -D /data/db -k /socket -h ''`
 
 export interface PoolBenchOptions {
@@ -32,12 +32,13 @@ export async function measurePools(options: PoolBenchOptions): Promise<boolean> 
       'Commits/s, plain',
       'Commits/s, pool',
       'Ratio',
+      'Written for each commit',
       'Median pause',
       'Longest pause',
       'Snapshots',
       'Discarded',
     ])
-    printRow(Array(8).fill('---'))
+    printRow(Array(9).fill('---'))
     const verdicts: boolean[] = []
     for (const megabytes of options.megabytes)
       verdicts.push(await measureSize(site, pools, megabytes, options))
@@ -126,16 +127,21 @@ async function measureSize(
     }
   }
   const rates = { plain: [] as number[], pool: [] as number[] }
-  const load = async (server: keyof typeof rates): Promise<void> => {
-    rates[server].push(
-      Number(/^tps = (\d+)/m.exec(await client(server, 'pgbench', '-n', '-c', '4', '-T', `${seconds}`))?.[1]),
-    )
+  const load = async (server: keyof typeof rates): Promise<number> => {
+    const report = await client(server, 'pgbench', '-n', '-c', '4', '-T', `${seconds}`)
+    rates[server].push(Number(/^tps = (\d+)/m.exec(report)?.[1]))
+    return Number(/actually processed: (\d+)/.exec(report)?.[1])
   }
+  const device = await sh(pool.path, 'basename $(findmnt -nvo SOURCE -T .)')
+  const kibPerCommit: number[] = []
   for (let turn = 0; turn < turns; turn++) {
     await load('plain')
     // Otherwise the kernel would write this run's pages during the next one.
     await sh(plain, 'sync -f .')
-    await Promise.all([load('pool'), rounds()])
+    const before = writtenKib(device)
+    const [commits] = await Promise.all([load('pool'), rounds()])
+    await sh(pool.path, 'sync -f .')
+    kibPerCommit.push((writtenKib(device) - before) / commits)
   }
   await site.remove('first', 'plain', 'pool')
   await Promise.all([pools.delete('holder', signal), sh(site.folder, 'rm -r plain *-socket')])
@@ -148,11 +154,17 @@ async function measureSize(
     median(rates.plain),
     median(rates.pool),
     ratio.toFixed(2),
+    `${median(kibPerCommit).toFixed(1)} KiB`,
     ...times,
     pauses.length,
     pauses.length - kept.length,
   ])
-  return ratio >= GOALS.ratio && median(pauses) < GOALS.pauseMs
+  return ratio >= GOALS.ratio && median(kibPerCommit) <= GOALS.kibPerCommit && median(pauses) < GOALS.pauseMs
+}
+
+/** Returns how much a block device has written. The kernel counts that in units of 512 bytes. */
+function writtenKib(device: string): number {
+  return Number(readFileSync(`/sys/block/${device}/stat`, 'latin1').trim().split(/\s+/)[6]) / 2
 }
 
 function printRow(cells: readonly (string | number)[]): void {

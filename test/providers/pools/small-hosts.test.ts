@@ -2,6 +2,15 @@ import t from 'tap'
 import { PoolError } from '../../../providers/pools/errors.ts'
 import { PauseLimit } from '../../../providers/pools/helper/pause-limit.ts'
 import { mountableSectorBytes, withSectorCause } from '../../../providers/pools/helper/sectors.ts'
+import { sizeOptions, withNodeCause } from '../../../providers/pools/helper/tree-nodes.ts'
+
+t.test('tree nodes are never smaller than sectors, and are not blamed for a full pool', async (t) => {
+  t.same(sizeOptions(4096, false), ['--sectorsize', '4096', '--nodesize', '4096'])
+  t.same(sizeOptions(16_384, false), ['--sectorsize', '16384'])
+  t.same(sizeOptions(undefined, false), [])
+  const full = new Error('btrfs failed: ERROR: writing to a failed: No space left on device')
+  t.equal(withNodeCause(full), full)
+})
 
 t.test('the pause may grow while snapshots are discarded, and shrinks again', async (t) => {
   const [limit, seconds] = [new PauseLimit(), [] as number[]]

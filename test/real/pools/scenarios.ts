@@ -2,6 +2,7 @@ import t from 'tap'
 import { diskScenarios } from './disks.ts'
 import { faultScenarios } from './faults.ts'
 import { fileScenarios } from './files.ts'
+import { formatScenarios } from './formats.ts'
 import { PoolSite } from './site.ts'
 import { snapshotScenarios } from './snapshots.ts'
 import { streamScenarios } from './streams.ts'
@@ -16,6 +17,7 @@ t.test('pools on a real Docker engine', { timeout: 240_000 }, async (t) => {
   await snapshotScenarios(t, site)
   await fileScenarios(t, site)
   await diskScenarios(t, site)
+  await formatScenarios(t, site)
   await upgradeScenario(t, site)
   await faultScenarios(t, site)
 })

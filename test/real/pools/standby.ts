@@ -5,6 +5,7 @@ import t from 'tap'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { DataMarks } from '../../../providers/projects/data/marks.ts'
+import { createStaging, fillStaging } from '../../../providers/projects/data/standby/conversion.ts'
 import { withPools } from '../../../providers/projects/data/standby/found-pools.ts'
 import { Standbys } from '../../../providers/projects/data/standby/standbys.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
@@ -13,6 +14,7 @@ import type { PooledProject } from '../../../providers/projects/model/pooled.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { editsInPool } from './carrying.ts'
+import { ENTRIES, nodeBytesOf } from './formats.ts'
 import { poolNameScenario } from './names.ts'
 import { PoolSite, sh, signal } from './site.ts'
 
@@ -108,6 +110,33 @@ t.setTimeout(480_000)
 const site = new PoolSite()
 t.teardown(() => site.close())
 await site.start()
+
+t.test('both pools get large tree nodes only if the data need them', { timeout: 180_000 }, async (t) => {
+  for (const [linkBytes, nodeBytes] of [
+    [3900, 4096],
+    [4095, 16_384],
+  ]) {
+    const world = new World()
+    const [from, to] = [`from${linkBytes}`, `to${linkBytes}`]
+    const standby = { ...world.record.standby, node: to }
+    world.record = { ...world.record, homes: [{ node: from, places: {} }], standby }
+    const [holder, replica] = [await agentOf(site, from, world), await agentOf(site, to, world)]
+    const { keeper } = holder
+    const path = join(site.folder, `data${linkBytes}`)
+    await sh('/', `mkdir $3; cd $3; ${ENTRIES.link}`, 'link', `${linkBytes}`, path)
+    const copies = [{ key: 'folder:files', place: { path }, path: 'live-0/files' }]
+    await keeper.pool.alone(signal, () => createStaging(keeper.pool, copies, signal))
+    await fillStaging({ keeper, project: world.record, tell: () => {}, signal }, copies, true)
+    const base = await keeper.pool.alone(signal, () => keeper.pool.present(world.record, 0, signal))
+    await keeper.pool.files.createLive(1, base, signal)
+    const name = await replica.pull()
+    t.equal((await replica.sh(`readlink snapshots/${name}/files/link`)).length, linkBytes)
+    for (const { host } of [holder, replica]) {
+      t.equal(await nodeBytesOf(host.pools.get(POOL)), nodeBytes)
+      await host.pools.delete(POOL, signal)
+    }
+  }
+})
 
 t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t) => {
   const world = new World()

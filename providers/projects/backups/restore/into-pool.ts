@@ -6,7 +6,7 @@ import { firstKeyOf } from '../../data/origins.ts'
 import type { DataLocations } from '../../data/places.ts'
 import { offering, type PoolMoveAttempt } from '../../data/standby/attempt.ts'
 import { CONTINUED_FILE, readContinued } from '../../data/standby/carrying.ts'
-import { copyAll, createStaging, STAGING } from '../../data/standby/conversion.ts'
+import { copyAll, createStaging, fillStaging, STAGING } from '../../data/standby/conversion.ts'
 import { noteGivenNames } from '../../data/standby/given-names.ts'
 import { type PoolIndex, pathInPool, placesIn, readIndex, writeIndex } from '../../data/standby/layout.ts'
 import { areOverlapping } from '../../model/data-keys.ts'
@@ -44,7 +44,7 @@ export async function stageInPool(
     if (pool.live.includes(0)) await pool.files.deleteLive(0, signal)
     await createStaging(pool, copies, signal)
   })
-  await copyAll(attempt, copies, { direction: 'in', isFinal: true })
+  await fillStaging(attempt, copies, true)
   const excluded = distinct.flatMap(({ key, isExcluded }) => (isExcluded ? key : []))
   await pool.files.writeText(EXCLUDED_FILE, JSON.stringify(excluded), signal)
   await writeIndex(

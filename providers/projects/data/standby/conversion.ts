@@ -1,6 +1,7 @@
 import { posix } from 'node:path'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { compareText, sizeText } from '../../../../runtime/text.ts'
+import { PoolError } from '../../../pools/errors.ts'
 import type { CopyOrder } from '../../../pools/pool.ts'
 import { itemText } from '../../model/data-keys.ts'
 import type { DataPlace } from '../../model/project.ts'
@@ -50,7 +51,7 @@ export function conversionIntoPool(attempt: PoolMoveAttempt): MoveSteps {
       if (pool.newestEpoch > 0) throw refusal(`the pool on ${host.node} has newer data already`)
       await createStaging(pool, copies, signal)
     })
-    await copyAll(attempt, copies, { direction: 'in', isFinal })
+    await fillStaging(attempt, copies, isFinal)
     const paths = parts.map(({ key, within }) => [
       key,
       posix.join(pathInPool(within?.key ?? key), within?.subpath ?? ''),
@@ -84,6 +85,34 @@ export async function createStaging(
   const places = copies.map(({ place }) => place)
   if (!pool.exists) await pools.create(pool.name, await pools.measure(places, signal), signal)
   await pool.files.createLive(0, null, signal)
+}
+
+/** Copies all items into `STAGING`. A pool that holds nothing else is created anew if the items need large tree nodes. */
+export async function fillStaging(
+  attempt: PoolMoveAttempt,
+  copies: readonly ItemCopy[],
+  isFinal: boolean,
+): Promise<void> {
+  const { keeper, signal } = attempt
+  const { pool } = keeper
+  const { pools } = pool.host
+  try {
+    await copyAll(attempt, copies, { direction: 'in', isFinal })
+  } catch (error) {
+    if (!(error instanceof PoolError && error.code === 'POOL_SMALL_NODES')) throw error
+    const dataBytes = await pools.measure(
+      copies.map(({ place }) => place),
+      signal,
+    )
+    await pool.alone(signal, async () => {
+      if (pool.newestEpoch > 0 || pool.snapshots.length > 0) throw error
+      await pools.delete(pool.name, signal)
+      await pools.create(pool.name, dataBytes, signal, true)
+      await pool.files.createLive(0, null, signal)
+      pool.space = null
+    })
+    await copyAll(attempt, copies, { direction: 'in', isFinal })
+  }
 }
 
 /** Copies the data out of the pool into new volumes and folders. Their mark has them deleted if the move fails. */

@@ -142,13 +142,13 @@ export class PoolReceiver {
 
   async #receive(
     project: PooledProject,
-    { name, parent, usedBytes }: SnapshotOffer,
+    { name, parent, usedBytes, hasSmallNodes }: SnapshotOffer,
     wire: Wire,
     signal: AbortSignal,
   ): Promise<void> {
     const pool = this.#pool
     try {
-      if (!pool.exists) await pool.host.pools.create(pool.name, usedBytes, signal)
+      if (!pool.exists) await pool.host.pools.create(pool.name, usedBytes, signal, !hasSmallNodes)
       await pool.files.receive(name, parent, this.#counted(wire.read()), signal)
       pool.host.log[parent === null ? 'info' : 'debug'](
         { project: project.name, snapshot: name, parent, bytes: this.receivedBytes },

@@ -38,6 +38,8 @@ export interface SnapshotOffer {
   readonly parent: string | null
   /** For the size of a new pool. */
   readonly usedBytes: number
+  /** Without this, a new pool needs large tree nodes to store all that the holder's can. Releases before 0.8.0 lack it. */
+  readonly hasSmallNodes?: boolean
   /** The holder's snapshots from before deploys and restores, which the replica should have too. */
   readonly labelled: readonly string[]
   /** For how long the request was open before the holder looked at its data. Releases before 0.8.0 lack it, and read no receipt. */
@@ -160,5 +162,6 @@ async function offerOf(
   const labelled = pool.snapshots
     .filter(({ kind }) => kind === 'deploy' || kind === 'replaced')
     .map((each) => each.name)
-  return { name, parent: isFull ? null : parent, usedBytes: pool.space?.usedBytes ?? 0, labelled }
+  const { usedBytes, hasSmallNodes = false } = pool.space ?? (await pool.files.maintain(signal))
+  return { name, parent: isFull ? null : parent, usedBytes, hasSmallNodes, labelled }
 }
