@@ -288,6 +288,8 @@ export interface RenewOptions extends CallOptions {
    * cluster should ask for this, or their votes split. Default false.
    */
   readonly hurriesElection?: boolean
+  /** The caller needs only this much of the TTL. The session keeps any longer time that it has. An older leader grants the whole TTL. */
+  readonly forMs?: number
   /**
    * Gets a function that gives the rest of this renewal back: the session may then end `leftMs` after that call, unless it was
    * renewed again. An older leader offers no such function.

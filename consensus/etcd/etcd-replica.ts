@@ -152,9 +152,9 @@ export class EtcdReplica {
   }
 
   /** It promises time only after `confirmRead`: the next leader then begins to count later than the caller. @throws ConsensusError */
-  renew(id: string, receipt?: string): Session | null {
+  renew(id: string, receipt?: string, forMs?: number): Session | null {
     this.requireLead()
-    return this.timekeeper.renew(id, receipt)
+    return this.timekeeper.renew(id, receipt, forMs)
   }
 
   /** `SessionExpiry.shorten`. */

@@ -62,8 +62,8 @@ export class Timekeeper {
   }
 
   /** `SessionExpiry.renew`. @throws ConsensusError */
-  renew(id: string, receipt?: string): Session | null {
-    return this.#sessions.renew(id, receipt)
+  renew(id: string, receipt?: string, forMs?: number): Session | null {
+    return this.#sessions.renew(id, receipt, forMs)
   }
 
   /** `SessionExpiry.shorten`. */

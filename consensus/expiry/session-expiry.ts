@@ -35,24 +35,25 @@ export class SessionExpiry implements Expiry {
     if (command.type === 'session.create') this.#arm(command.session.id)
   }
 
-  #arm(id: string, receipt?: string): void {
+  #arm(id: string, receipt?: string, forMs?: number): void {
     const session = this.#with.state().session(id)
     if (session !== undefined && this.#with.isLeader())
-      this.#timers.arm(session, this.#with.clock.now(), receipt)
+      this.#timers.arm(session, this.#with.clock.now(), receipt, forMs)
   }
 
   /**
    * Gives a session its full time again; null if there is no such session. With `receipt`, its holder can `shorten` that time.
+   * `forMs`: see `RenewOptions`.
    * @throws ConsensusError `CST_NO_LEADER` while the end of the session is under way: it is not known yet whether it
    *   still counts.
    */
-  renew(id: string, receipt?: string): Session | null {
+  renew(id: string, receipt?: string, forMs?: number): Session | null {
     // The leader of the next log may be counting already.
     if (this.#with.state().seal !== null) throw new LogSealed()
     const session = this.#with.state().session(id)
     if (session === undefined) return null
     if (this.#timers.isEnding(id)) throw noLeader()
-    this.#arm(id, receipt)
+    this.#arm(id, receipt, forMs)
     return session
   }
 

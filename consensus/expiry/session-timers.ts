@@ -11,10 +11,13 @@ export class SessionTimers {
   readonly #ending = new Set<string>()
 
   /** Starts or restarts the time of a session. `receipt` names this start for `shorten`, and must be unique. */
-  arm(session: Session, now: number, receipt?: string): void {
+  arm(session: Session, now: number, receipt?: string, forMs = session.expiresAfterMs): void {
     this.#ending.delete(session.id)
-    if (session.expiresAfterMs > 0)
-      this.#deadlines.set(session.id, { at: now + session.expiresAfterMs, receipt })
+    if (session.expiresAfterMs <= 0) return
+    const fullAt = now + session.expiresAfterMs
+    // A request for less than the full time may be late, and the holder may rely on a longer renewal by now.
+    const promisedAt = this.#deadlines.get(session.id)?.at ?? fullAt
+    this.#deadlines.set(session.id, { at: Math.min(fullAt, Math.max(now + forMs, promisedAt)), receipt })
   }
 
   /**

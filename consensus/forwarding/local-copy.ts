@@ -322,7 +322,7 @@ export class LocalCopy implements LocalReplica {
 
   confirmRead: Replica['confirmRead'] = (mayUseLease) => this.#replica.confirmRead(mayUseLease)
 
-  renew: Replica['renew'] = (id, receipt) => this.#replica.renew(id, receipt)
+  renew: Replica['renew'] = (id, receipt, forMs) => this.#replica.renew(id, receipt, forMs)
 
   shorten: Replica['shorten'] = (id, receipt, leftMs) => this.#replica.shorten(id, receipt, leftMs)
 }

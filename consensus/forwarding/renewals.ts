@@ -45,7 +45,7 @@ export class Renewals {
 
   /** `ConsensusClient.renewSession`. */
   async renew(id: string, options: RenewOptions = {}): Promise<Session | null> {
-    const { unconfirmed = false, relayed = false, hurriesElection = false, onGranted } = options
+    const { unconfirmed = false, relayed = false, hurriesElection = false, onGranted, forMs } = options
     if (this.#standing?.session === id) {
       const { replica, deadlines } = this.#with
       const session = replica.state.session(id)
@@ -58,6 +58,7 @@ export class Renewals {
       session: id,
       unconfirmed,
       ...(onGranted && { receipt: true }),
+      ...(forMs !== undefined && { forMs }),
       ...(unconfirmed && { standing: true }),
     }
     const answer = await (relayed || hurriesElection
@@ -166,12 +167,12 @@ export class Renewals {
    * Renews a session on this node, the leader. A quorum must first confirm that it still leads, or the renewal would be
    * void.
    */
-  async #renewHere({ session: id, receipt: wantsReceipt }: Request): Promise<Answer> {
+  async #renewHere({ session: id, receipt: wantsReceipt, forMs }: Request): Promise<Answer> {
     const { replica } = this.#with
     const index = await replica.confirmRead(false)
     await replica.waitApplied(index).promise
     const receipt = wantsReceipt === true ? randomUUID() : undefined
-    const session = replica.renew(id, receipt)
+    const session = replica.renew(id, receipt, typeof forMs === 'number' && forMs > 0 ? forMs : undefined)
     return { session, index: replica.state.appliedIndex, ...(session && receipt && { receipt }) }
   }
 

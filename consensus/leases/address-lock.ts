@@ -99,6 +99,16 @@ export class AddressLock {
     await this.#session.keep(signal)
   }
 
+  /** Renews the lock now, for only `forMs`. @throws ConsensusError */
+  renewFor(forMs: number, timeoutMs: number): Promise<void> {
+    return this.#session.renewFor(forMs, timeoutMs)
+  }
+
+  /** Has the next `keep` renew the lock. */
+  makeDue(): void {
+    this.#session.makeDue()
+  }
+
   /** The address is surely gone in `leftMs`, so the lock may end then, unless it is renewed. `heldForMs` follows at once. */
   endIn(leftMs: number): void {
     this.#session.endIn(leftMs)

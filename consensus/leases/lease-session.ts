@@ -109,14 +109,24 @@ export class LeaseSession {
   async keep(signal: AbortSignal, isSpare = false): Promise<boolean> {
     if (this.#adopts) await this.#adopt(signal)
     if (this.#id === null) await this.#create(signal)
-    else if (this.renewInMs === 0) return this.#renew(this.#id, signal, isSpare)
+    else if (this.renewInMs === 0) return this.#renew(this.#id, this.callOptions(signal), isSpare)
     return isSpare || this.confirm(signal)
   }
 
   /** Makes a spare session valid here. False if there is none, or it turned out to have ended. @throws ConsensusError */
   async confirm(signal: AbortSignal): Promise<boolean> {
     if (this.#id === null) return false
-    return !this.#unconfirmed || this.#renew(this.#id, signal, false)
+    return !this.#unconfirmed || this.#renew(this.#id, this.callOptions(signal), false)
+  }
+
+  /** Renews the session now, if there is one, for only `forMs` of its TTL. @throws ConsensusError */
+  async renewFor(forMs: number, timeoutMs: number): Promise<void> {
+    if (this.#id !== null) await this.#renew(this.#id, { forMs, timeoutMs }, false)
+  }
+
+  /** Has the next `keep` renew the session. */
+  makeDue(): void {
+    this.#renewAt = 0
   }
 
   /**
@@ -194,7 +204,7 @@ export class LeaseSession {
     this.#renewed(sentAt)
   }
 
-  async #renew(id: string, signal: AbortSignal, unconfirmed: boolean): Promise<boolean> {
+  async #renew(id: string, options: RenewOptions, unconfirmed: boolean): Promise<boolean> {
     const sentAt = this.#now()
     const { urgency, endsEarly } = this.#options
     const onGranted = (giveBack: (leftMs: number) => void): void => {
@@ -202,12 +212,12 @@ export class LeaseSession {
     }
     this.#giveBack = null
     const session = await this.#client.renewSession(id, {
-      ...this.callOptions(signal),
+      ...options,
       ...(unconfirmed ? { unconfirmed } : urgency),
       ...(endsEarly && { onGranted }),
     })
     if (session !== null) {
-      this.#renewed(sentAt, unconfirmed)
+      this.#renewed(sentAt, unconfirmed, options.forMs)
       return true
     }
     this.#log.warn('the lease session of this node expired; starting a new one')
@@ -219,12 +229,16 @@ export class LeaseSession {
     return { now: this.#clock.now(), wall: this.#clock.wall() }
   }
 
-  #renewed(sentAt: { readonly now: number; readonly wall: number }, unconfirmed = false): void {
+  #renewed(
+    sentAt: { readonly now: number; readonly wall: number },
+    unconfirmed = false,
+    forMs = Number.POSITIVE_INFINITY,
+  ): void {
     const { ttlMs, safetyMs = ttlMs * SAFETY_FRACTION, renewMs = ttlMs / RENEWALS_PER_TTL } = this.#options
     this.#renewAt = sentAt.now + renewMs
     this.#unconfirmed = unconfirmed
     if (unconfirmed) return
-    const validMs = ttlMs - safetyMs
+    const validMs = Math.min(ttlMs, forMs) - safetyMs
     this.#validUntil = sentAt.now + validMs
     this.#validUntilWall = sentAt.wall + validMs
   }

@@ -313,8 +313,10 @@ export class Replica {
   }
 
   /** `SessionExpiry.renew`. It promises time only on a leader that has just confirmed its leadership. @throws ConsensusError */
-  renew(id: string, receipt?: string): Session | null {
-    return this.#parts.sessions.renew(id, receipt)
+  renew(id: string, receipt?: string, forMs?: number): Session | null {
+    const session = this.#parts.sessions.renew(id, receipt, forMs)
+    if (session !== null && forMs !== undefined && forMs < session.expiresAfterMs) this.#endExpiredIn(forMs)
+    return session
   }
 
   /** `StandingRenewals.begin`. */
@@ -322,11 +324,14 @@ export class Replica {
     return this.#parts.standing.begin(node, session)
   }
 
-  /** `SessionExpiry.shorten`. Somebody waits for the end of such a session, so it is not left to the next tick. */
+  /** `SessionExpiry.shorten`. */
   shorten(id: string, receipt: string, leftMs: number): void {
-    const { sessions, duties } = this.#parts
-    if (!sessions.shorten(id, receipt, leftMs)) return
+    if (this.#parts.sessions.shorten(id, receipt, leftMs)) this.#endExpiredIn(leftMs)
+  }
+
+  /** Somebody waits for the end of a session with less than its full time, so that is not left to the next tick. */
+  #endExpiredIn(leftMs: number): void {
     // A timer may fire before its time on the clock.
-    setTimeout(() => duties.endExpired(this.#with.clock.now()), leftMs + 2).unref()
+    setTimeout(() => this.#parts.duties.endExpired(this.#with.clock.now()), leftMs + 2).unref()
   }
 }

@@ -31,8 +31,8 @@ export type RpcRequest =
     }
   | { readonly op: 'readIndex'; readonly mayUseLease: boolean }
   /**
-   * `unconfirmed`: see `RenewOptions`. `relay`: pass it on to the leader. `receipt`: the answer should have one.
-   * `standing`: asks for `StandingRenewals`. An older node ignores all four.
+   * `unconfirmed`, `forMs`: see `RenewOptions`. `relay`: pass it on to the leader. `receipt`: the answer should have one.
+   * `standing`: asks for `StandingRenewals`. An older node ignores all five.
    */
   | {
       readonly op: 'renew'
@@ -41,6 +41,7 @@ export type RpcRequest =
       readonly relay?: boolean
       readonly receipt?: boolean
       readonly standing?: boolean
+      readonly forMs?: number
     }
   /** The holder needs only `leftMs` more of the renewal with this receipt. */
   | { readonly op: 'shorten'; readonly session: string; readonly receipt: string; readonly leftMs: number }

@@ -6,8 +6,6 @@ const FRESH_MS = 1000
 /** After a conflict, so many probes in a row must go unanswered: a device that sleeps misses some. */
 const SILENT_AFTER_CONFLICT = 4
 const CONFLICT_PAUSE_MS = 750
-/** The kernel of a server answers within this time, however busy its programs are. Only strangers may be devices that sleep. */
-const HOLDER_ANSWER_MS = 15
 
 interface ConflictProbeCollaborators {
   readonly host: Pick<KernelAddress, 'whoAnswers'>
@@ -29,6 +27,8 @@ export class ConflictProbe {
   /** Until then, the kernel of a holder whose lock has expired may still have the address. */
   #overrunUntil = Number.NEGATIVE_INFINITY
   #hasOverrun = false
+  /** Makes the running probe a brief one. */
+  #hurry = new AbortController()
 
   constructor(collaborators: ConflictProbeCollaborators) {
     this.#with = collaborators
@@ -58,6 +58,7 @@ export class ConflictProbe {
   expired(): void {
     this.#overrunUntil = this.#with.now() + OVERRUN_MS
     this.#hasOverrun = false
+    this.#hurry.abort()
   }
 
   /** Starts a probe, unless one runs or it is too early. Without the lock an answer is no conflict: it is the holder before. */
@@ -83,7 +84,9 @@ export class ConflictProbe {
     this.#notBefore = now() + CONFLICT_PAUSE_MS
     const before = this.#clearUntil
     const isForHolder = now() < this.#overrunUntil
-    const mac = await host.whoAnswers(isForHolder ? HOLDER_ANSWER_MS : undefined)
+    this.#hurry = new AbortController()
+    if (isForHolder) this.#hurry.abort()
+    const mac = await host.whoAnswers(this.#hurry.signal)
     if (mac !== null && isForHolder) this.#hasOverrun = true
     this.#silent = mac === null ? this.#silent + 1 : 0
     if (mac === null) this.#clearUntil = now() + FRESH_MS

@@ -2,7 +2,7 @@ import type { Logger } from 'pino'
 import { isConsensusError } from '../../consensus/errors.ts'
 import { pause } from '../../runtime/wait.ts'
 import { ConflictProbe } from './conflict-probe.ts'
-import { KERNEL_LATE_MS, type KernelAddress } from './host-address.ts'
+import { KERNEL_LATE_MS, type KernelAddress, type PutOutcome } from './host-address.ts'
 import { AddressError } from './ip.ts'
 import { Lapses } from './lapses.ts'
 import { LockLength, type LockLengthCollaborators, WATCHDOG_EARLY_MS } from './lock-length.ts'
@@ -38,6 +38,8 @@ interface Lock {
   look(): Promise<{ leaseHolder: string | null; lock: 'own' | 'other' | 'released' | 'free' }>
   keep(signal: AbortSignal): Promise<void>
   acquire(signal: AbortSignal): Promise<void>
+  renewFor(forMs: number, timeoutMs: number): Promise<void>
+  makeDue(): void
   markInUse(): void
   endIn(leftMs: number): void
   release(wasInUse: boolean): Promise<void>
@@ -150,12 +152,19 @@ export class FloatingAddress {
     // Visitors are waiting, so the probe runs while this node gets its session and the lock.
     if (this.#phase === 'taking' && lock.expiredHolder !== null && !this.#probe.isClear)
       this.#probe.run(false)
-    const signal = AbortSignal.timeout(LOCK_TIMES.ttlMs)
-    await lock.keep(signal)
-    if (this.#phase === 'taking') await this.#take(signal)
-    if (this.#phase === 'having') await this.#prolong()
+    const { endsAt } = this.#with.host
+    const outcome = (await this.#length.prolongShortly()) ?? (await this.#keep())
+    if (outcome !== null) this.#prolonged(outcome, endsAt)
     // A timer may fire early, and a round in which no renewal is due yet would put it off by a run of `ip`.
     return Math.ceil(lock.renewInMs) + 1
+  }
+
+  /** Takes the lock or renews it in full, and prolongs the address. Returns null while this host may not have it. */
+  async #keep(): Promise<PutOutcome | null> {
+    const signal = AbortSignal.timeout(LOCK_TIMES.ttlMs)
+    await this.#with.lock.keep(signal)
+    if (this.#phase === 'taking') await this.#take(signal)
+    return this.#phase === 'having' ? this.#length.prolong() : null
   }
 
   #isWanted(leaseHolder: string | null): boolean {
@@ -202,11 +211,10 @@ export class FloatingAddress {
     this.#toldStranger = mac
   }
 
-  async #prolong(): Promise<void> {
+  /** Notes a lapse, and announces the address if that is due. `endsAt` is the end of the previous lifetime. */
+  #prolonged(outcome: PutOutcome, endsAt: number): void {
     const { host, lock, log, now } = this.#with
     const address = this.#address
-    const { endsAt } = host
-    const outcome = await this.#length.prolong()
     this.#putAt = now()
     if (outcome === 'kept') lock.markInUse()
     if (outcome !== 'kept' && this.#announced > 0) {

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { pause } from '../../runtime/wait.ts'
 import { requestArp, tryArp } from './arp.ts'
 import { carriersOf, chooseInterface, type InterfacePlace, type Link, type Route } from './interface.ts'
 import { ip } from './ip.ts'
@@ -13,7 +14,12 @@ export const KERNEL_LATE_MS = 1100
 const PUT_MS = 700
 const ARP_REQUESTS = 2
 const ARP_ANSWER_MS = 120
+/** The kernel of a server answers within this time, however busy its programs are. Only strangers may be devices that sleep. */
+const HOLDER_ANSWER_MS = 15
 const BY_NAME_MAX = 16
+
+/** What `KernelAddress.put` has done with the address. */
+export type PutOutcome = 'added' | 'kept' | 'absent'
 
 interface Neighbour {
   readonly dst: string
@@ -60,12 +66,12 @@ export class KernelAddress {
 
   /**
    * Adds the address or prolongs it, with a lifetime that has surely ended after `leftMs()`. That is asked when `ip` already runs,
-   * and `ip` has a limited time to live. So the lifetime reaches the kernel within that time or never, however long the agent
+   * and `ip` is killed after `withinMs`. So the lifetime reaches the kernel within that time or never, however long the agent
    * stands still in between. Answers `absent` if the address is not there and too little time is left to add it.
    * A new address gets one ARP request at once, because visitors wait and `announce` has to run `ip` twice first.
    */
-  async put(leftMs: () => number): Promise<'added' | 'kept' | 'absent'> {
-    let outcome: 'added' | 'kept' | 'absent' = 'absent'
+  async put(leftMs: () => number, withinMs = PUT_MS): Promise<PutOutcome> {
+    let outcome: PutOutcome = 'absent'
     let endsAt = this.#endsAt
     let lastsMs: number | null = null
     let spare: string | null = null
@@ -73,7 +79,7 @@ export class KernelAddress {
     const next = (answers: readonly unknown[]): string[] => {
       const { device, subnet } = this.#place(answers)
       const isThere = carriersOf(this.#address, answers[0] as Link[]).includes(device)
-      const seconds = Math.floor((leftMs() - PUT_MS - KERNEL_LATE_MS) / 1000)
+      const seconds = Math.floor((leftMs() - withinMs - KERNEL_LATE_MS) / 1000)
       if (isThere) outcome = 'kept'
       if (seconds < 1 || (isThere && this.#now() + seconds * 1000 < endsAt)) return []
       if (!isThere) outcome = 'added'
@@ -84,12 +90,10 @@ export class KernelAddress {
         `address replace ${this.#address}/32 dev ${device} valid_lft ${seconds} preferred_lft ${seconds}`,
       ]
     }
-    await ip([...this.#survey, ...(isNew ? ['neighbour show'] : [])], { withinMs: PUT_MS, next }).finally(
-      () => {
-        // `ip` has ended, so the lifetime has begun by now. One that has failed may have set it, or left the one before.
-        if (lastsMs !== null) this.#goneAt = Math.max(this.#goneAt, this.#now() + lastsMs)
-      },
-    )
+    await ip([...this.#survey, ...(isNew ? ['neighbour show'] : [])], { withinMs, next }).finally(() => {
+      // `ip` has ended, so the lifetime has begun by now. One that has failed may have set it, or left the one before.
+      if (lastsMs !== null) this.#goneAt = Math.max(this.#goneAt, this.#now() + lastsMs)
+    })
     this.#endsAt = endsAt
     if (spare !== null) await tryArp(this.#address, spare)
     return outcome
@@ -105,13 +109,14 @@ export class KernelAddress {
     this.#endsAt = Number.NEGATIVE_INFINITY
   }
 
-  /** The MAC address of another host that answers ARP for the address; null if none does. Each request waits for `answerMs`. */
-  async whoAnswers(answerMs = ARP_ANSWER_MS): Promise<string | null> {
+  /** The MAC address of another host that answers ARP for the address; null if none does. After `hurry` it waits only as long as a server needs. */
+  async whoAnswers(hurry = new AbortController().signal): Promise<string | null> {
     const { device, subnet } = this.#place(await ip(this.#survey))
     const entry = `to ${this.#address} dev ${device}`
     for (let request = 0; request < ARP_REQUESTS; request++) {
       await requestArp(subnet.local, [this.#address], device)
-      await delay(answerMs)
+      await delay(HOLDER_ANSWER_MS)
+      await pause(ARP_ANSWER_MS - HOLDER_ANSWER_MS, hurry)
       const [[neighbour]] = (await ip([`neighbour show ${entry}`])) as [Neighbour[]]
       if (neighbour?.lladdr !== undefined) return neighbour.lladdr
     }

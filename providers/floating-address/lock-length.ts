@@ -1,9 +1,7 @@
-import { KERNEL_LATE_MS, type KernelAddress } from './host-address.ts'
+import { KERNEL_LATE_MS, type KernelAddress, type PutOutcome } from './host-address.ts'
+import { LIFETIME_MS, REMOVAL_MS_MIN, renewShortly, type ShortRenewalCollaborators } from './short-renewal.ts'
 import { WATCHDOG_MS, type Watchdog } from './watchdog.ts'
 
-const LIFETIME_MS = 2000
-/** The watchdog gets at least this long to run `ip`. */
-const REMOVAL_MS_MIN = 100
 /** A longer time between two lifetimes shows a busy host, a bad network or an election. */
 const PROMPT_MS = 1000
 /** After that, the lock stays long for this time. */
@@ -14,7 +12,11 @@ export const OVERRUN_MS = LIFETIME_MS + KERNEL_LATE_MS - WATCHDOG_MS - REMOVAL_M
 export const WATCHDOG_EARLY_MS = LIFETIME_MS - WATCHDOG_MS
 
 export interface LockLengthCollaborators {
-  readonly lock: { readonly heldForMs: number; endIn(leftMs: number): void }
+  readonly lock: ShortRenewalCollaborators['lock'] & {
+    readonly renewInMs: number
+    endIn(leftMs: number): void
+    makeDue(): void
+  }
   readonly host: Pick<KernelAddress, 'put' | 'goneInMs'>
   readonly watchdog: Pick<Watchdog, keyof Watchdog>
   /** Whether another node could take the address. */
@@ -32,6 +34,8 @@ export class LockLength {
   #prolongedAt: number | null = null
   #longUntil = Number.NEGATIVE_INFINITY
   #isShort = false
+  /** When the watchdog confirmed the last reset that it was sent; null if it has not. */
+  #resetAt: number | null = null
 
   constructor(collaborators: LockLengthCollaborators) {
     this.#with = collaborators
@@ -42,8 +46,27 @@ export class LockLength {
     return this.#with.lock.heldForMs <= (this.#isShort ? REMOVAL_MS_MIN : KERNEL_LATE_MS)
   }
 
+  /** Renews a short lock that is due, and prolongs the address. After null, the caller must keep the lock and call `prolong`. Never rejects. */
+  async prolongShortly(): Promise<PutOutcome | null> {
+    const { lock, now } = this.#with
+    const lastResetAt = this.#resetAt
+    if (lastResetAt === null || lock.renewInMs > 0) return null
+    this.#resetAt = null
+    // The full renewal meets any lasting error again, and reports it.
+    const renewal = this.#mayBeShort() ? await renewShortly(this.#with, lastResetAt).catch(() => null) : null
+    if (renewal === null) {
+      lock.makeDue()
+      return null
+    }
+    this.#resetAt = renewal.resetAt
+    this.#noticeDelay()
+    this.#prolongedAt = now()
+    lock.endIn(this.#shortMs(renewal.resetAt))
+    return renewal.outcome
+  }
+
   /** Calls `KernelAddress.put`, and gives back the part of the lock that the address does not need. @throws AddressError */
-  async prolong(): ReturnType<KernelAddress['put']> {
+  async prolong(): Promise<PutOutcome> {
     const { lock, host, watchdog, now } = this.#with
     if (this.#coversKernel() && !this.#mayBeShort()) this.#stopWatchdog()
     const startedAt = now()
@@ -55,8 +78,8 @@ export class LockLength {
     const longMs = Math.max(host.goneInMs, LIFETIME_MS + KERNEL_LATE_MS)
     if (mayBeShort && (await watchdog.reset())) {
       this.#isShort = true
-      const removalMs = Math.max(REMOVAL_MS_MIN, 2 * (now() - startedAt))
-      lock.endIn(Math.min(WATCHDOG_MS + removalMs, longMs))
+      this.#resetAt = now()
+      lock.endIn(Math.min(this.#shortMs(startedAt), longMs))
     } else {
       if (mayBeShort) this.#longUntil = now() + CAUTION_MS
       this.#stopWatchdog()
@@ -72,7 +95,12 @@ export class LockLength {
     this.#stopWatchdog()
   }
 
-  /** Only then may the watchdog be reset or stopped. Otherwise the leader may count on the time that it has now. */
+  /** Returns the length of a short lock. It allows twice as long for the removal as the last run of `ip` took. */
+  #shortMs(putStartedAt: number): number {
+    return WATCHDOG_MS + Math.max(REMOVAL_MS_MIN, 2 * (this.#with.now() - putStartedAt))
+  }
+
+  /** Only then may the watchdog get an unconditional reset, or be stopped. Otherwise the leader may count on the time that it has now. */
   #coversKernel(): boolean {
     return this.#with.lock.heldForMs >= this.#with.host.goneInMs
   }
@@ -90,5 +118,6 @@ export class LockLength {
   #stopWatchdog(): void {
     this.#with.watchdog.stop()
     this.#isShort = false
+    this.#resetAt = null
   }
 }

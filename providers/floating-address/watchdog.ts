@@ -8,22 +8,26 @@ import { ipEnvironment } from './ip.ts'
 export const WATCHDOG_MS = 1850
 /** A working agent resets the watchdog within this time. */
 const DUE_MS = 700
-const CONFIRM_MS = 400
+/** The watchdog ignores `resetIfPrompt` from this long after its last reset. */
+export const PROMPT_RESET_MS = 800
+/** The character that asks for each kind of reset and confirms it, and how long the agent waits for that. */
+const RESETS = { always: { mark: '\n', confirmMs: 400 }, ifPrompt: { mark: '.', confirmMs: 100 } } as const
 
 /**
- * Each line of input is a reset, and each line of output confirms one. `read` answers 1 at the end of its input, and does not tell how
- * long it has waited. So the wait has two parts: if the agent ends in the first, the whole second part is still left.
+ * Each character of input is a reset, and its echo confirms it. `read` answers 1 at the end of its input, and does not tell how
+ * long it has waited. So the wait has three parts: if the agent ends in the first, all of the other two is still left.
+ * The third part waits for the end of a line, so a dot neither ends nor prolongs it.
  * systemd sends SIGTERM to all processes of a unit, while the agent still serves visitors.
  */
 const SCRIPT = `trap '' TERM PIPE
 while :; do
-  read -t "$2"
+  read -n 1 -t "$2"
   case $? in
     0) ;;
-    1) [ "$4" = at-once ] || sleep "$3"; break ;;
-    *) read -t "$3" || break ;;
+    1) [ "$6" = at-once ] || sleep "$3"; break ;;
+    *) read -n 1 -t "$4" || { REPLY=; read -t "$5" _; } || break ;;
   esac
-  echo
+  if [ "$REPLY" ]; then printf .; else echo; fi
 done
 exec ip -4 address flush to "$1/32" dynamic`
 
@@ -37,8 +41,8 @@ interface WatchdogOptions {
 export class Watchdog {
   readonly #options: WatchdogOptions
   #child: ChildProcessByStdio<Writable, Readable, null> | null = null
-  /** One function for each reset that the process has yet to confirm, oldest first. */
-  #waiting: ((isConfirmed: boolean) => void)[] = []
+  /** The resets that the process has yet to confirm, oldest first. */
+  #waiting: { readonly mark: string; readonly resolve: (isConfirmed: boolean) => void }[] = []
   #onEnd = (): void => {}
 
   constructor(options: WatchdogOptions) {
@@ -50,19 +54,28 @@ export class Watchdog {
    * False means that it is slow, has just fired, or cannot run, as on a host without bash. Never rejects.
    */
   reset(): Promise<boolean> {
+    return this.#ask(RESETS.always)
+  }
+
+  /** Like `reset`, but it has an effect only on a running process, and only within `PROMPT_RESET_MS` of its last reset. */
+  async resetIfPrompt(): Promise<boolean> {
+    return this.#child !== null && this.#ask(RESETS.ifPrompt)
+  }
+
+  #ask({ mark, confirmMs }: (typeof RESETS)[keyof typeof RESETS]): Promise<boolean> {
     const confirmed = new Promise<boolean>((resolve) => {
       this.#child ??= this.#start()
-      this.#waiting.push(resolve)
-      this.#child.stdin.write('\n')
+      this.#waiting.push({ mark, resolve })
+      this.#child.stdin.write(mark)
     })
-    return within(systemClock, CONFIRM_MS, confirmed, () => false).catch(() => false)
+    return within(systemClock, confirmMs, confirmed, () => false).catch(() => false)
   }
 
   /** Ends the process, and leaves the address where it is. */
   stop(): void {
     this.#child?.kill('SIGKILL')
     this.#child = null
-    for (const resolve of this.#waiting.splice(0)) resolve(false)
+    for (const { resolve } of this.#waiting.splice(0)) resolve(false)
   }
 
   /** Sets the function that is called when a process has ended, and so may have removed the address. */
@@ -72,7 +85,8 @@ export class Watchdog {
 
   #start(): ChildProcessByStdio<Writable, Readable, null> {
     const { address, endsWithAgent } = this.#options
-    const seconds = [DUE_MS, WATCHDOG_MS - DUE_MS].map((ms) => String(ms / 1000))
+    const waits = [DUE_MS, WATCHDOG_MS - DUE_MS, PROMPT_RESET_MS - DUE_MS, WATCHDOG_MS - PROMPT_RESET_MS]
+    const seconds = waits.map((ms) => String(ms / 1000))
     const args = ['constellation-watchdog', address, ...seconds, endsWithAgent ? 'at-once' : 'later']
     // With a socket as its input, bash would read .bashrc. A signal to the agent's process group must not reach it.
     const child = spawn('bash', ['--norc', '-c', SCRIPT, ...args], {
@@ -90,8 +104,13 @@ export class Watchdog {
     child.on('error', ended).once('exit', ended)
     child.stdin.on('error', () => {})
     child.stdout.on('error', () => {})
-    child.stdout.on('data', (lines: Buffer) => {
-      if (this.#child === child) for (const resolve of this.#waiting.splice(0, lines.length)) resolve(true)
+    child.stdout.on('data', (echoes: Buffer) => {
+      if (this.#child !== child) return
+      for (const echo of echoes.toString()) {
+        // The process has ignored the resets before the one that it confirms.
+        const count = this.#waiting.findIndex(({ mark }) => mark === echo) + 1
+        for (const { mark, resolve } of this.#waiting.splice(0, count)) resolve(mark === echo)
+      }
     })
     return child
   }

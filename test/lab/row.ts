@@ -15,6 +15,8 @@ export interface Target {
   readonly text: string
   /** Gets the median of each figure, and that of the first other contender in the same run. */
   isMet(ours: Figures, peer: Figures | undefined): boolean
+  /** A time that each round has to meet as well. It gets the figures of that round, and of the other contender's with the same number. */
+  isRoundMet?(ours: Figures, peer: Figures | undefined): boolean
   /** For a target that depends on a time: what a run that judges no time demands instead. A target without it always counts. */
   isSane?(ours: Figures, peer: Figures | undefined): boolean
 }

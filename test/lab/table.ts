@@ -44,11 +44,17 @@ export function judge(
   for (const contender of contenders) {
     const played = results.get(contender.name)
     if (played === undefined || contender.findings === undefined) continue
-    const { median, violations, error } = played
+    const { median, rounds, violations, error } = played
     const miss = `${figuresText(median)}, but the target is: ${target.text}`
     const failure = error ?? (isEnough(median, theirs) ? null : miss)
     problems[contender.name] = failure === null ? [...violations] : [...violations, failure]
     if (failure === null && !target.isMet(median, theirs)) excused.push(`${name}, ${contender.name}: ${miss}`)
+    for (const [index, figures] of rounds.entries()) {
+      if (target.isRoundMet?.(figures, peerPlayed?.rounds[index]) ?? true) continue
+      const late = `round ${index + 1}: ${figuresText(figures)}, but the target is: ${target.text}`
+      if (ignoresTimes) excused.push(`${name}, ${contender.name}: ${late}`)
+      else problems[contender.name]?.push(late)
+    }
   }
   return {
     name,

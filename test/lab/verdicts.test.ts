@@ -101,6 +101,19 @@ t.test(
   },
 )
 
+t.test('the address has to move sooner than that of the peer in each round', async (t) => {
+  const out = (...times: number[]): Partial<Played> => {
+    const rounds = times.map((silenceMs) => ({ failed: 9, errors: 0, spanMs: 0, silenceMs }))
+    return { rounds, median: rounds[0] }
+  }
+  const results = { constellation: out(1900, 4600, 2700), peer: out(3500, 3500, 2800) }
+  t.match(judged('cable-holder', results).problems, { constellation: [/^round 2: .*4\.6 s/] })
+  t.match(judged('cable-holder', results, true), { problems: { constellation: [] }, excused: [/round 2/] })
+  t.match(judged('cable-holder', { constellation: results.constellation }).problems, {
+    constellation: [/^round 2/, /^round 3/],
+  })
+})
+
 t.test('the table has a column for each contender, and the problems below it', async (t) => {
   const row = judged('cable', {
     constellation: { median: { asked: 200, failed: 4, spanMs: 300, silenceMs: 60, 'failed POSTs': 0 } },

@@ -48,6 +48,19 @@ t.test('only the latest renewal can be given back', async (t) => {
   t.notOk(await survives())
 })
 
+t.test('a renewal for less than the TTL takes no time away, and voids the receipt before it', async (t) => {
+  const { client, renew, survives } = await withSession(t)
+  const earlier = await renew()
+  await client.renewSession('s', { forMs: 1 })
+  earlier(0)
+  t.ok(await survives(), safety('a late request takes nothing from a later renewal'))
+  const latest = await renew()
+  latest(3000)
+  await survives()
+  t.match(await client.renewSession('s', { forMs: 3000 }), { id: 's' })
+  await until(async () => !(await survives()), { why: 'the session ends long before its TTL' })
+})
+
 t.test('a leader that leads again takes nothing from a renewal that another one has confirmed', async (t) => {
   const { leader, other, client, renew, survives } = await withSession(t)
   const earlier = await renew()
@@ -71,6 +84,8 @@ t.test('a holder stops counting on what it gives back, until its next renewal', 
   t.ok(session.validForMs <= 60_000, safety('a holder counts on no more time than the leader'))
   await session.keep(signal)
   t.ok(session.validForMs > 60_000)
+  await session.renewFor(HOUR_MS / 2, 10_000)
+  t.ok(session.validForMs <= HOUR_MS / 2, safety('a holder counts on no more time than it has asked for'))
 })
 
 t.test('a renewal goes around a connection that stalls, but not for ever', async (t) => {

@@ -23,11 +23,13 @@ const APP_PORT = 8080
 const ASK_MS = 250
 /** keepalived takes over after three missed advertisements of 1 s, and 156/256 s more at its default priority. */
 const VRRP_DOWN_MS = 3609
+const VRRP_EVERY_MS = 1000
 
 const BEFORE_KEEPALIVED: Target = {
-  text: "two thirds of keepalived's time",
+  text: "two thirds of keepalived's time, and less than its time in each round",
   isMet: (ours, peer) =>
     ['silenceMs', 'spanMs'].every((name) => figure(ours, name) <= (2 / 3) * (peer?.[name] ?? VRRP_DOWN_MS)),
+  isRoundMet: (ours, peer) => figure(ours, 'silenceMs') < (peer?.silenceMs ?? VRRP_DOWN_MS - VRRP_EVERY_MS),
   isSane: (ours, peer) => FEW_FAIL.isSane(ours) && figure(ours, 'failed') <= (peer?.failed ?? Infinity),
 }
 const HOST_GONE = ['host-failed', 'host-suspect', 'voter-silent']

@@ -1,11 +1,15 @@
 // @long: run by `npm run test:long`
 
 import t from 'tap'
-import { sleep } from './virtual-time.ts'
+import { STEP_MS, sleep } from './virtual-time.ts'
 import { type Machine, play, type World } from './world.ts'
 
 const SEEDS = Number(process.env.ADDRESS_SEEDS ?? 7)
+/** keepalived waits 3,609 ms from the last advertisement, which is up to a second old. */
+const KEEPALIVED_MS_MIN = 2609
 const FOR_EVER = Number.POSITIVE_INFINITY
+
+t.setTimeout(600_000)
 
 /** The milliseconds without a serving host in the 5 s after `fault`, over all seeds. */
 async function silences(fault: (world: World) => unknown): Promise<{ median: number; most: number }> {
@@ -35,6 +39,60 @@ t.test('a prompt holder that vanishes is replaced within 2 s, even if its agent 
     freeze(holder, FOR_EVER)
   })
   t.ok(median < 2000, `${median} ms`)
+})
+
+t.test(
+  'wherever in a renewal the cable is pulled, the address moves sooner than keepalived can',
+  async (t) => {
+    // The next renewal begins about 0.5 s after a lifetime was set.
+    for (let offsetMs = 540; offsetMs <= 630; offsetMs += STEP_MS) {
+      const silentMs = await play(1, async ({ holder, silenceIn }) => {
+        Object.assign(holder, { putMs: 40, latencyMs: STEP_MS })
+        await sleep(1200)
+        for (const { endsAt } = holder; holder.endsAt === endsAt; ) await sleep(STEP_MS)
+        await sleep(offsetMs)
+        pullCable(holder)
+        freeze(holder, FOR_EVER)
+        return silenceIn(5000)
+      })
+      t.ok(silentMs < KEEPALIVED_MS_MIN, `${silentMs} ms for a cut after ${offsetMs} ms`)
+    }
+  },
+)
+
+t.test('an agent that stalls just before it resets the watchdog makes no second holder', async (t) => {
+  for (const stallMs of [100, 190, 500, 1200]) {
+    const silentMs = await play(1, ({ holder, silenceIn }) => {
+      holder.beforePromptReset = () => {
+        pullCable(holder)
+        freeze(holder, stallMs)
+        void sleep(stallMs + 2 * STEP_MS).then(() => freeze(holder, FOR_EVER))
+      }
+      return silenceIn(4000)
+    })
+    t.ok(silentMs > 0 && silentMs < KEEPALIVED_MS_MIN, `${silentMs} ms`)
+  }
+})
+
+t.test('a holder that becomes too slow for short renewals keeps the address', async (t) => {
+  for (const slowness of [{ putMs: 650 }, { latencyMs: 300 }, { putMs: 150, latencyMs: 90 }]) {
+    const silentMs = await play(1, ({ holder, silenceIn }) => {
+      Object.assign(holder, slowness)
+      return silenceIn(5000)
+    })
+    t.equal(silentMs, 0)
+  }
+})
+
+t.test('a holder that still leads is replaced after an election and a whole TTL', async (t) => {
+  const silentMs = await play(1, async ({ holder, leadFrom, silenceIn }) => {
+    await leadFrom(holder)
+    await sleep(1000)
+    pullCable(holder)
+    freeze(holder, FOR_EVER)
+    return silenceIn(8000)
+  })
+  t.ok(silentMs > 4500 && silentMs < 7000, `${silentMs} ms`)
 })
 
 t.test('a round between two renewals does not put the watchdog off', async (t) => {

@@ -7,7 +7,8 @@ import {
   LOCK_TIMES,
 } from '../../../providers/floating-address/floating-address.ts'
 import { KERNEL_LATE_MS } from '../../../providers/floating-address/host-address.ts'
-import { WATCHDOG_MS } from '../../../providers/floating-address/watchdog.ts'
+import { AddressError } from '../../../providers/floating-address/ip.ts'
+import { PROMPT_RESET_MS, WATCHDOG_MS } from '../../../providers/floating-address/watchdog.ts'
 import { silent, TestCluster } from '../../consensus/cluster.ts'
 import { seededRandom } from '../../seeded-random.ts'
 import { clock, inVirtualTime, STEP_MS, sleep } from './virtual-time.ts'
@@ -27,6 +28,10 @@ export class Machine {
   watchdog: 'works' | 'frozen' | 'missing' = 'works'
   /** The agent runs no program and gets no answer before this time. */
   frozenUntil = 0
+  /** How long `ip` needs to set a lifetime. */
+  putMs = STEP_MS
+  /** How long a request to or from this host is under way. */
+  latencyMs = 0
   #firesAt = Number.POSITIVE_INFINITY
   #isRemoved = false
   readonly #all: readonly Machine[]
@@ -52,11 +57,12 @@ export class Machine {
     while (now() < this.frozenUntil) await sleep(STEP_MS)
   }
 
-  async put(leftMs: () => number): Promise<'added' | 'kept' | 'absent'> {
-    await sleep(STEP_MS)
+  async put(leftMs: () => number, withinMs = 700): Promise<'added' | 'kept' | 'absent'> {
+    await sleep(Math.min(this.putMs, withinMs))
     await this.thawed()
+    if (this.putMs > withinMs) throw new AddressError('ADDRESS_TOO_SLOW', 'ip was killed')
     const had = this.mayHave
-    const seconds = Math.floor((leftMs() - 700 - KERNEL_LATE_MS) / 1000)
+    const seconds = Math.floor((leftMs() - withinMs - KERNEL_LATE_MS) / 1000)
     if (seconds < 1 || (had && now() + seconds * 1000 < this.endsAt)) return had ? 'kept' : 'absent'
     if (this.#hasFired(0)) this.stop()
     this.#isRemoved = false
@@ -70,9 +76,12 @@ export class Machine {
     this.endsAt = Number.NEGATIVE_INFINITY
   }
 
-  async whoAnswers(answerMs = 120): Promise<string | null> {
+  async whoAnswers(hurry = new AbortController().signal): Promise<string | null> {
     const other = this.#all.find((each) => each !== this && each.hasCable && each.mayHave)
-    await sleep(2 * (answerMs + STEP_MS))
+    for (let request = 0; request < 2; request++) {
+      await sleep(3 * STEP_MS)
+      for (const end = now() + 100; now() < end && !hurry.aborted; ) await sleep(STEP_MS)
+    }
     return (this.hasCable && other?.node) || null
   }
 
@@ -84,6 +93,15 @@ export class Machine {
     this.stop()
     this.#firesAt = now() + WATCHDOG_MS
     return this.watchdog === 'works'
+  }
+
+  /** Runs between the agent's decision to reset the watchdog and that reset. */
+  beforePromptReset = (): void => {}
+
+  async resetIfPrompt(): Promise<boolean> {
+    this.beforePromptReset()
+    await this.thawed()
+    return now() <= this.#firesAt - WATCHDOG_MS + PROMPT_RESET_MS && this.reset()
   }
 
   stop(): void {
@@ -108,6 +126,8 @@ export interface World {
   readonly leader: Machine
   readonly machines: readonly Machine[]
   readonly random: () => number
+  /** Makes this host the leader of Raft. */
+  leadFrom(machine: Machine): Promise<unknown>
   /** Lets `ms` pass, and answers for how many of them no host served. */
   silenceIn(ms: number): Promise<number>
 }
@@ -125,10 +145,12 @@ export function play<T>(seed: number, act: (world: World) => Promise<T>): Promis
     const of = (node = ''): Machine => machines[order.indexOf(node)] as Machine
     cluster.network.drops = ({ kind, from, to }) =>
       [from, to].map(of).some((each) => !each.hasCable || (kind === 'message' && now() < each.frozenUntil))
-    cluster.network.delays = ({ from, to }) =>
-      of(from)
-        .thawed()
-        .then(() => of(to).thawed())
+    cluster.network.delays = async ({ from, to }) => {
+      await of(from).thawed()
+      const latencyMs = of(from).latencyMs + of(to).latencyMs
+      if (latencyMs > 0) await sleep(latencyMs)
+      await of(to).thawed()
+    }
     const agents = machines.flatMap((machine) => partsOf(machine, cluster, order))
     await Promise.all(agents.map((part) => part.start()))
     while (!of(order[0]).serves) await sleep(STEP_MS)
@@ -139,7 +161,15 @@ export function play<T>(seed: number, act: (world: World) => Promise<T>): Promis
         if (!machines.some(({ serves }) => serves)) silentMs += STEP_MS
       return silentMs
     }
-    const result = await act({ holder: of(order[0]), leader: of(leader), machines, random, silenceIn })
+    const leadFrom = ({ node }: Machine) => cluster.member(leader).node.client.transferLeadership(node)
+    const result = await act({
+      leadFrom,
+      holder: of(order[0]),
+      leader: of(leader),
+      machines,
+      random,
+      silenceIn,
+    })
     for (const machine of machines) Object.assign(machine, { hasCable: true, frozenUntil: 0 })
     await Promise.all(agents.map((part) => part.stop()))
     await cluster.close()

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Test } from 'tap'
-import { WATCHDOG_MS, Watchdog } from '../../../providers/floating-address/watchdog.ts'
+import { PROMPT_RESET_MS, WATCHDOG_MS, Watchdog } from '../../../providers/floating-address/watchdog.ts'
 import { until } from '../../until.ts'
 import { isThere } from './kernel.ts'
 import { run } from './scene.ts'
@@ -42,6 +42,26 @@ export async function watchdogTests(t: Test): Promise<void> {
       t.ok(isThere(OWN), 'an address from DHCP stays')
     })
   }
+
+  await t.test('a reset that must be prompt counts only if it is', async (t) => {
+    const watchdog = new Watchdog({ address: ADDRESS, endsWithAgent: true })
+    t.teardown(() => watchdog.stop())
+    const missTheTime = (): Promise<unknown> => {
+      const lateAt = performance.now() + PROMPT_RESET_MS + 300
+      return until(() => performance.now() > lateAt)
+    }
+    t.notOk(await watchdog.resetIfPrompt(), 'it starts no process')
+    await until(() => watchdog.reset())
+    const end = performance.now() + WATCHDOG_MS + 500
+    await until(async () => (await watchdog.resetIfPrompt()) && performance.now() > end)
+    t.ok(isThere(ADDRESS))
+    await missTheTime()
+    t.same(await Promise.all([watchdog.resetIfPrompt(), watchdog.reset()]), [false, true])
+    await missTheTime()
+    await until(async () => !(await watchdog.resetIfPrompt()) && !isThere(ADDRESS), {
+      why: 'the address is removed in spite of late resets',
+    })
+  })
 
   await t.test('resets keep the address, and so does a stop', async (t) => {
     const watchdog = new Watchdog({ address: ADDRESS, endsWithAgent: true })

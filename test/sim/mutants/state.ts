@@ -83,6 +83,26 @@ export const stateMutants: readonly Mutant[] = [
     foundBy: { test: 'test/consensus/forwarding/renewals.test.ts', slow: true },
   },
   {
+    name: 'short-renewal-takes-time',
+    catalogue: 'B25',
+    sentence: 'a late request for a short renewal takes time from a longer one',
+    edits: [
+      {
+        file: 'consensus/expiry/session-timers.ts',
+        from: 'Math.max(now + forMs, promisedAt)',
+        to: 'now + forMs',
+      },
+    ],
+    foundBy: { test: 'test/consensus/forwarding/renewals.test.ts', slow: true },
+  },
+  {
+    name: 'short-renewal-counted-in-full',
+    catalogue: 'B25',
+    sentence: 'a holder counts on the whole TTL after a short renewal',
+    edits: [{ file: LEASE_SESSION, from: 'Math.min(ttlMs, forMs)', to: 'ttlMs' }],
+    foundBy: { test: 'test/consensus/forwarding/renewals.test.ts', slow: true },
+  },
+  {
     name: 'shortened-time-still-counted',
     catalogue: 'B25',
     sentence: 'a holder counts on time that it has given back',
