@@ -1,6 +1,7 @@
 /* The groups of scenes with projects, and the order in which they are played. */
 
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
+import { CONFIRM_GROUPS } from './confirm/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { LOGIN } from './login/group.ts'
 import { REPLACE } from './ordinary/replace.ts'
@@ -37,11 +38,13 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { name: 'sick', what: 'all groups that begin with sick-', groups: SICK_GROUPS },
   { ...SPLIT, groups: SPLIT_GROUPS },
   { ...DAILY, groups: DAILY_GROUPS },
-  ...[TWO_HOSTS, TWO_HOSTS_BOOTS, PUBLIC, ...PORT_GROUPS, PROVIDER, LOGIN, PEOPLE].map((group) => ({
-    name: group.name,
-    what: group.what,
-    groups: [group],
-  })),
+  ...[...CONFIRM_GROUPS, TWO_HOSTS, TWO_HOSTS_BOOTS, PUBLIC, ...PORT_GROUPS, PROVIDER, LOGIN, PEOPLE].map(
+    (group) => ({
+      name: group.name,
+      what: group.what,
+      groups: [group],
+    }),
+  ),
   { ...TRUST, groups: TRUST_GROUPS },
   { name: TRUTH.name, what: TRUTH.what, groups: [TRUTH] },
   { ...BACKUP, groups: BACKUP_GROUPS },

@@ -33,6 +33,12 @@ busybox() {
   tar -c . | "$@" docker import -c 'ENV PATH=/bin' -c 'CMD ["sh"]' - busybox:stable
 }
 
+node_slim() {
+  begin
+  add "$NODE" usr/bin/node
+  tar -c . | "$@" docker import -c 'ENV PATH=/usr/bin:/bin' - node:slim
+}
+
 redis() {
   begin /usr/bin/redis-server /usr/bin/redis-cli
   install -d -o 999 -g 999 data

@@ -16,6 +16,8 @@ export interface ShownStandby {
   readonly text: string
   readonly ageMs: number | null
   readonly pauseMs: number | null
+  /** Only with `--confirm-writes`. */
+  readonly writes?: { readonly state: string }
 }
 
 /** The two hosts of a project that is ready for a takeover. */
@@ -52,6 +54,7 @@ export class Application {
       const shown = await this.shown()
       if (shown?.state !== state || shown.ageMs === null || askedMs - shown.ageMs < fromMs)
         throw new Error(JSON.stringify(shown))
+      if ((shown.writes?.state ?? 'confirming') !== 'confirming') throw new Error(JSON.stringify(shown))
       const holder = lab.host(shown.holder)
       if (!this.watch.hosts.includes(holder)) throw new Error(`it does not run on ${holder.name}`)
       return { holder, standby: lab.host(shown.node ?? ''), epoch: shown.epoch }

@@ -9,11 +9,13 @@ import type { ProjectSite } from '../projects/site.ts'
 import type { Scene } from '../scenes.ts'
 import { type ArmedPair, seconds } from './application.ts'
 import { DATABASES } from './compose.ts'
-import { Gitea, lossMsOf } from './gitea.ts'
+import { CONFIRMED, Gitea, lossMsOf, ON_THE_PAIR } from './gitea.ts'
 
 /** A round may disturb the copies before it strikes the holder, so this counts from its first fault. */
 const LOSS_MS_MAX = 10_000
-const signal = (name: string): string => `systemctl kill --kill-whom=main -s ${name} constellation`
+const DURING_MOVE = 'during a move'
+/** Returns the command that sends a signal to the agent alone. */
+export const signal = (name: string): string => `systemctl kill --kill-whom=main -s ${name} constellation`
 
 const FAULTS: readonly (readonly [string, (host: Host) => Promise<unknown>])[] = [
   ['killed agent', (host) => host.must(signal('KILL'))],
@@ -75,7 +77,7 @@ async function takingOver({ gitea, standby, epoch, pause }: ChaosRound): Promise
 async function duringMove({ gitea, third, standby, pause, strike }: ChaosRound, victim: Host): Promise<void> {
   await gitea.site.command(`projects move ${gitea.name} ${standby.name} --yes --detach`, third)
   await pause(6)
-  await strike(victim, 'during a move')
+  await strike(victim, DURING_MOVE)
 }
 
 /** Yields all items in a random order, again and again, so that a short run also meets most of them. */
@@ -85,60 +87,78 @@ function* deck<T>(items: readonly T[], random: () => number): Generator<T, never
 
 export const CHAOS: Scene<ProjectSite> = {
   what: 'random faults never cause two writers, nor empty or torn data',
-  async play(site) {
-    const { minutes, seed = randomInt(1, 1e6), databases = DATABASES, tell } = site.options
-    tell(`--seed ${seed}`)
-    using stack = new DisposableStack()
-    const all = databases.map((database) => stack.use(new Gitea(site, database)))
-    for (const gitea of all) await gitea.start()
-    const random = seededRandom(seed)
-    const [plots, faults, targets] = [deck(PLOTS, random), deck(FAULTS, random), deck(all, random)]
-    const pause = (secondsMax: number) => sleep(random() * secondsMax * 1000)
-    const armed = () => Promise.all(all.map((gitea) => gitea.armed()))
-    const total = { rounds: 0, faults: 0, lost: 0, lossMs: 0 }
+  play: (site) => playChaos(site, false),
+}
 
-    for (const endMs = nowMs() + minutes * 60_000; nowMs() < endMs; total.rounds++) {
-      let firstAtMs = 0
-      const play = async (): Promise<void> => {
-        await armed()
-        const gitea = targets.next().value
-        const pair = await gitea.armed()
-        const third = site.lab.others(pair.holder).find((host) => host !== pair.standby) as Host
-        const strike = async (host: Host, moment = ''): Promise<void> => {
-          const [name, cause] = faults.next().value
-          const role = host === pair.holder ? 'holder' : host === third ? 'third host' : 'standby'
-          tell(`${name} on ${host.name}, the ${role} of ${gitea.name} ${moment}`.trim())
-          firstAtMs ||= nowMs()
-          total.faults++
-          await cause(host)
-        }
-        await pause(5)
-        await plots.next().value({ ...pair, gitea, third, strike, pause })
-        await pause(40)
-        await site.mend()
-        await armed()
+export const CONFIRMED_CHAOS: Scene<ProjectSite> = {
+  what: 'under random faults, no takeover loses an acknowledged write',
+  play: (site) => playChaos(site, true),
+}
+
+async function playChaos(site: ProjectSite, isConfirmed: boolean): Promise<void> {
+  const { minutes, seed = randomInt(1, 1e6), databases = DATABASES, tell } = site.options
+  tell(`--seed ${seed}`)
+  using stack = new DisposableStack()
+  const all = databases.map((database) => stack.use(new Gitea(site, database)))
+  for (const gitea of all) await gitea.start(isConfirmed ? CONFIRMED : ON_THE_PAIR)
+  if (isConfirmed) for (const { writer } of all) writer.commitKinds = ['commit', 'push']
+  const random = seededRandom(seed)
+  const [plots, faults, targets] = [deck(PLOTS, random), deck(FAULTS, random), deck(all, random)]
+  const pause = (secondsMax: number) => sleep(random() * secondsMax * 1000)
+  const armed = () => Promise.all(all.map((gitea) => gitea.armed()))
+  const total = { rounds: 0, faults: 0, takeovers: 0, lost: 0, lossMs: 0 }
+
+  const endMs = nowMs() + minutes * 60_000
+  // A run without a takeover would say nothing about confirmed writes.
+  const lacksTakeover = (): boolean => isConfirmed && total.takeovers === 0
+
+  for (; nowMs() < endMs || lacksTakeover(); total.rounds++) {
+    if (lacksTakeover() && total.rounds === 2 * PLOTS.length) throw new Error('no fault causes a takeover')
+    let firstAtMs = 0
+    const play = async (): Promise<void> => {
+      const before = await armed()
+      let moved: Gitea | undefined
+      const gitea = targets.next().value
+      const pair = await gitea.armed()
+      const third = site.lab.others(pair.holder).find((host) => host !== pair.standby) as Host
+      const strike = async (host: Host, moment = ''): Promise<void> => {
+        const [name, cause] = faults.next().value
+        const role = host === pair.holder ? 'holder' : host === third ? 'third host' : 'standby'
+        tell(`${name} on ${host.name}, the ${role} of ${gitea.name} ${moment}`.trim())
+        firstAtMs ||= nowMs()
+        total.faults++
+        if (moment === DURING_MOVE) moved = gitea
+        await cause(host)
       }
-      await all.reduce<() => Promise<unknown>>(
-        (act, { writer }) =>
-          () =>
-            writer.during(act),
-        play,
-      )()
-      for (const gitea of all) {
-        const lost = await gitea.verify()
-        const lossMs = lossMsOf(lost, firstAtMs)
-        const shown = await gitea.shown()
-        tell(
-          `  ${gitea.name} is sound on ${shown?.holder} in epoch ${shown?.epoch}; ${lost.length} writes lost, from ${seconds(lossMs)} before the fault`,
-        )
-        total.lost += lost.length
-        total.lossMs = Math.max(total.lossMs, lossMs)
-      }
+      await pause(5)
+      await plots.next().value({ ...pair, gitea, third, strike, pause })
+      await pause(40)
+      await site.mend()
+      // A planned move begins an epoch too, so a project that was moved is not counted.
+      for (const [index, { epoch }] of (await armed()).entries())
+        if (all[index] !== moved && epoch > before[index].epoch) total.takeovers++
     }
-    const kept = all.flatMap(({ writer }) => writer.writes).length
-    tell(
-      `${total.faults} faults in ${total.rounds} rounds; ${kept} writes kept, ${total.lost} lost, from at most ${seconds(total.lossMs)} before a fault`,
-    )
-    if (total.lossMs > LOSS_MS_MAX) throw new Error(`the writes of ${seconds(total.lossMs)} are lost`)
-  },
+    await all.reduce<() => Promise<unknown>>(
+      (act, { writer }) =>
+        () =>
+          writer.during(act),
+      play,
+    )()
+    for (const gitea of all) {
+      const lost = await gitea.verify()
+      const lossMs = lossMsOf(lost, firstAtMs)
+      const shown = await gitea.shown()
+      tell(
+        `  ${gitea.name} is sound on ${shown?.holder} in epoch ${shown?.epoch}; ${lost.length} writes lost, from ${seconds(lossMs)} before the fault`,
+      )
+      if (isConfirmed && lost.length > 0) throw new Error(`${gitea.name} has lost ${JSON.stringify(lost)}`)
+      total.lost += lost.length
+      total.lossMs = Math.max(total.lossMs, lossMs)
+    }
+  }
+  const kept = all.flatMap(({ writer }) => writer.writes).length
+  tell(
+    `${total.faults} faults in ${total.rounds} rounds, with at least ${total.takeovers} automatic takeovers; ${kept} writes kept, ${total.lost} lost, from at most ${seconds(total.lossMs)} before a fault`,
+  )
+  if (total.lossMs > LOSS_MS_MAX) throw new Error(`the writes of ${seconds(total.lossMs)} are lost`)
 }

@@ -52,7 +52,7 @@ const VARIANTS = {
 export const DATABASES = Object.keys(VARIANTS) as readonly GiteaDatabase[]
 
 /** Returns the Compose file of the project `name`, which answers at NAME.example.com. */
-export function composeFile(name: string, database: GiteaDatabase, release: number): string {
+export function composeFile(name: string, database: GiteaDatabase, release: number, portOffset = 0): string {
   const { port, environment, db } = VARIANTS[database]
   const server = {
     image: 'gitea/gitea:1.25',
@@ -67,7 +67,7 @@ export function composeFile(name: string, database: GiteaDatabase, release: numb
       GITEA__server__ROOT_URL: `http://${name}.example.com/`,
     },
     volumes: ['./gitea:/data'],
-    ports: [`${port}:3000`],
+    ports: [`${port + portOffset}:3000`],
     depends_on: {
       cache: { condition: 'service_started' },
       ...(db && { db: { condition: 'service_healthy' } }),

@@ -11,6 +11,7 @@ import { fromWallClock } from './container-watch.ts'
 
 /** The pair has the two newer engines, and n2 has the firewall. */
 export const ON_THE_PAIR = '--on n2 --standby-on n3'
+export const CONFIRMED = `${ON_THE_PAIR} --confirm-writes`
 /** The kernel writes a changed page to the disk within this time. */
 const WRITEBACK_MS = 35_000
 const GIT = 'git -C /data/git/repositories/ada/notes.git'
@@ -43,23 +44,36 @@ export class Gitea extends Application {
   /** Set by `start`. */
   writer!: Writer
   readonly #database: GiteaDatabase
+  readonly #portOffset: number
   #release = 0
   #crashesSeen = 0
 
-  constructor(site: ProjectSite, database = site.options.databases?.[0] ?? 'postgres') {
-    super(site, `gitea-${database}`)
+  /** With `isSecond` it has another name and port, so that it can run beside one with the same database. */
+  constructor(
+    site: ProjectSite,
+    database = site.options.databases?.[0] ?? 'postgres',
+    { isSecond = false } = {},
+  ) {
+    super(site, `gitea-${database}${isSecond ? '-2' : ''}`)
+    this.#portOffset = isSecond ? 10 : 0
     this.#database = database
+  }
+
+  /** Creates the images that n2 lacks. */
+  async provideImages(): Promise<void> {
+    const [, n2] = this.site.lab.hosts
+    const present = await n2.must('docker images --format {{.Repository}}')
+    const needed = ['gitea', 'redis', this.#database].filter(
+      (name) => name !== 'sqlite' && !present.includes(name),
+    )
+    await makeImages(n2, ...needed)
   }
 
   /** Deploys the first version from n2, and creates the visitor's user and repository. */
   async start(flags = ON_THE_PAIR): Promise<void> {
     const { lab } = this.site
     const [, n2] = lab.hosts
-    const present = await n2.must('docker images --format {{.Repository}}')
-    const needed = ['gitea', 'redis', this.#database].filter(
-      (name) => name !== 'sqlite' && !present.includes(name),
-    )
-    await makeImages(n2, ...needed)
+    await this.provideImages()
     // Creating the tables may take longer than a command of the lab may run.
     await this.deploy(`${flags} --healthy-within 5m --detach`)
     await eventually(
@@ -80,7 +94,7 @@ export class Gitea extends Application {
     if (isNewRelease) this.#release++
     await this.site.write(
       this.name,
-      { 'compose.yaml': composeFile(this.name, this.#database, this.#release) },
+      { 'compose.yaml': composeFile(this.name, this.#database, this.#release, this.#portOffset) },
       n2,
     )
     await this.site.command(`deploy ./${this.name} ${flags}`, n2)
@@ -164,10 +178,13 @@ export class Gitea extends Application {
     if (crashes.length === 0) return { lost, torn }
     this.#crashesSeen += crashes.length
     const isUnsynced = (atMs: number): boolean =>
-      crashes.some((cutMs) => cutMs - WRITEBACK_MS < atMs && atMs < cutMs + 1000)
+      crashes.some(
+        (cutMs) => cutMs - WRITEBACK_MS < atMs && atMs < cutMs + 1000 && !this.watch.hasStarted(atMs, cutMs),
+      )
     // Its SQLite driver does not sync each transaction either.
     const writes = lost.filter(
-      ({ kind, atMs }) => (kind === 'commit' || this.#database === 'sqlite') && isUnsynced(atMs),
+      ({ kind, atMs }) =>
+        (kind === 'commit' || kind === 'push' || this.#database === 'sqlite') && isUnsynced(atMs),
     )
     const files = torn.filter(({ created_at }) => isUnsynced(fromWallClock(Date.parse(created_at))))
     this.site.options.tell(
