@@ -63,6 +63,7 @@ export function allEntries(): readonly Entry[] {
     replay('libraries'),
     replay('by-host'),
     replay('docker'),
+    replay('confirm'),
     replay('every-host'),
     replay('configuration'),
     replay('two-hosts', '--hosts', '2'),

@@ -16,7 +16,10 @@ export const IMAGE_FILES = '/root/busybox.tar'
 export const FAKETIME = '/mnt/libfaketimeMT.so.1'
 /** These folders are on one ext4 disk, which can be filled, and which loses unsynced writes in a power cut. */
 const ON_DISK = [PROJECTS_DIR, '/srv', '/home']
-const PACK_IMAGE = `cd "$(mktemp -d)"; chmod 755 .; mkdir bin tmp; cp /bin/busybox bin/
+/** A CGI program that creates and syncs the file that its query names. */
+const MARK = `'#!/bin/sh -e' 'touch $QUERY_STRING' 'sync -f $QUERY_STRING' 'printf "Content-Type: text/plain\\r\\n\\r\\nwritten"'`
+const PACK_IMAGE = `cd "$(mktemp -d)"; chmod 755 .; mkdir -p bin tmp www/cgi-bin; cp /bin/busybox bin/
+  printf '%s\\n' ${MARK} >www/cgi-bin/mark; chmod 755 www/cgi-bin/mark
   for applet in $(bin/busybox --list); do [ -e bin/$applet ] || ln -s busybox bin/$applet; done; tar -cf ${IMAGE_FILES} .`
 /** Docker's own address pools have room for only 30 networks. */
 const ENGINE = JSON.stringify({ 'default-address-pools': [{ base: '172.20.0.0/14', size: 24 }] })
@@ -35,6 +38,8 @@ export class Cluster {
   commands: readonly string[] = []
   /** Whether `deploy` has `--verbose` in the installed package. Before 0.8.0 it always prints every step. */
   hasVerboseDeploy = false
+  /** Whether the installed package has `deploy --confirm-writes`, and the hosts run Traefik. */
+  canConfirm = false
   /** A token that may only operate the projects; null if the installed package knows no such right. */
   operatingToken: string | null = null
   readonly #network: Hosts
@@ -60,16 +65,20 @@ export class Cluster {
   }
 
   /** Installs the package and forms the cluster. @throws Error with the output of the command that failed */
-  async install(): Promise<void> {
+  async install({ needsTraefik }: { readonly needsTraefik: boolean }): Promise<void> {
     const prepare = `dpkg -i /mnt/constellation.deb; echo '${ENGINE}' >/etc/docker/daemon.json; systemctl restart docker
       ${PACK_IMAGE}`
     await Promise.all(this.hosts.map((host) => host.must(prepare, '', 300_000)))
     const [first, ...others] = this.hosts as [Host, ...Host[]]
-    const printed = await first.must('constellation init --no-access --docker --projects')
+    const printed = await first.must(
+      `constellation init --no-access --docker --projects${needsTraefik ? ' --traefik' : ''}`,
+    )
     const join = /constellation join .*/.exec(printed)?.[0] ?? ''
     await Promise.all(others.map((host) => host.must(`${join} --wait 2m`, '', 180_000)))
     this.commands = (await first.must('constellation projects --help')).match(/(?<=^ {2})[a-z]+/gm) ?? []
-    this.hasVerboseDeploy = (await first.must('constellation deploy --help')).includes('--verbose')
+    const help = await first.must('constellation deploy --help')
+    this.hasVerboseDeploy = help.includes('--verbose')
+    this.canConfirm = needsTraefik && help.includes('confirm-writes')
     await this.whole()
     await this.#addColleague(first)
   }

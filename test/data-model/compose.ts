@@ -28,6 +28,8 @@ export interface Spec {
   readonly setting?: string
   /** The name of an env file of all services, which SOPS has encrypted. */
   readonly sealedEnvFile?: string
+  /** `db` has an HTTP route, and writes a marker for each POST. */
+  readonly isRouted?: boolean
 }
 
 /** What stays the same in all files of a project. */
@@ -50,6 +52,7 @@ export const LOG_DIR = '/var/log'
 
 export const folderOf = ({ name }: Identity): string => `/home/admin/${name}`
 export const imageOf = ({ name }: Identity): string => `localhost:5000/${name}:1`
+export const siteOf = ({ name }: Identity): string => `${name}.example.com`
 /** Each service appends a line with all that it finds at its start. */
 export const startsFile = ({ name }: Identity): string => `${LOG_DIR}/starts-${name}`
 /** Each service runs this script at its start, if the host has it. */
@@ -72,11 +75,21 @@ export function composeFile(project: Identity, spec: Spec): string {
   const inLog = (file: string): string => file.replace(LOG_DIR, '/log')
   const hook = inLog(hookFile(project))
   const start = `trap exit TERM; echo /data/* /data/*/* /above/* /above/*/${INNER}/* >>${inLog(startsFile(project))}`
+  const serves = (name: Service): boolean => name === 'db' && spec.isRouted === true
+  const route = {
+    'traefik.enable': 'true',
+    [`traefik.http.routers.${project.name}.rule`]: `Host(\`${siteOf(project)}\`)`,
+    [`traefik.http.services.${project.name}.loadbalancer.server.port`]: '80',
+  }
   const service = (name: Service, more: object): object => ({
     image: imageOf(project),
-    command: ['sh', '-c', `${start}; [ ! -e ${hook} ] || . ${hook}; sleep 1d & wait`],
+    command: [
+      'sh',
+      '-c',
+      `${start}; [ ! -e ${hook} ] || . ${hook}; ${serves(name) ? 'httpd -fh /www' : 'sleep 1d'} & wait`,
+    ],
     env_file: sealedEnvFile,
-    labels: { [PROJECT_LABEL]: project.name, [SERVICE_LABEL]: name },
+    labels: { [PROJECT_LABEL]: project.name, [SERVICE_LABEL]: name, ...(serves(name) && route) },
     volumes: [
       ...mounts.filter((mount) => mount.service === name).map(mountLine),
       ...(name === 'db' ? libraries.map((source, at) => `${source}:/library/${at}`) : []),

@@ -80,7 +80,9 @@ async function main(options: Options): Promise<void> {
     for (const { name } of sequences) rmSync(logOf(name), { force: true })
     cluster = await Cluster.boot(shared, options.hosts)
     try {
-      await cluster.install()
+      await cluster.install({
+        needsTraefik: sequences.some(({ steps }) => steps.some(([name]) => name === 'confirm')),
+      })
       return await playTogether(cluster, sequences, how)
     } finally {
       await closeCluster()

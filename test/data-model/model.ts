@@ -23,6 +23,8 @@ export interface Store {
   /** The user has done something that may have deleted it. */
   mayBeGone: boolean
   wasDisposable?: boolean
+  /** The last entry of its history that a project with `--confirm-writes` has acknowledged. */
+  confirmed?: { readonly project: string; readonly index: number }
 }
 
 export interface Project extends Identity {
@@ -154,10 +156,18 @@ export class Model {
     store.possible = either(store.possible, more)
   }
 
-  /** A takeover may lose the writes from this time on. */
-  allowLossSince(project: Project, fromMs: number): void {
-    for (const store of this.storesOf(project))
-      this.allow(store, heldBetween(store, fromMs, Number.POSITIVE_INFINITY))
+  /** A takeover may lose the writes from this time on. With `keepsConfirmed` it may lose none that the project has acknowledged. */
+  allowLossSince(project: Project, fromMs: number, { keepsConfirmed = false } = {}): void {
+    for (const store of this.storesOf(project)) {
+      const first = keepsConfirmed && store.confirmed?.project === project.name ? store.confirmed.index : 0
+      const history = store.history.slice(first)
+      this.allow(store, heldBetween({ ...store, history }, fromMs, Number.POSITIVE_INFINITY))
+    }
+  }
+
+  /** The project has acknowledged the newest marker of the store on its route. */
+  confirm(store: Store, { name }: Project): void {
+    store.confirmed = { project: name, index: store.history.length - 1 }
   }
 
   /** The product runs this file now, or none. What was disposable and is no longer mounted may be lost. */

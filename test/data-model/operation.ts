@@ -12,6 +12,7 @@ export interface Sketch {
   isStopped: boolean
   isEdited: boolean
   hasStandby: boolean
+  confirms?: boolean
   backups: number
   versions: number
   /** The kinds of its mounts, by the ids of their stores. A dropped one has the kind `dropped`. */

@@ -115,6 +115,17 @@ t.test('a takeover may lose only the writes of the time that was claimed', async
   t.same(verdict(model, showing('')), ['1 empty'])
 })
 
+t.test('only a takeover by hand may lose a write that the route has acknowledged', async (t) => {
+  const { model, project } = shop()
+  model.confirm(model.store('a1'), project)
+  model.write(model.store('a1'), 2000)
+  model.allowLossSince(project, 0, { keepsConfirmed: true })
+  t.same(verdict(model, showing('1 2')), [])
+  t.same(verdict(model, showing('1')), ['1 older'])
+  model.allowLossSince(project, 0)
+  t.same(verdict(model, showing('1')), [])
+})
+
 t.test('no output may offer a deletion by hand', async (t) => {
   for (const advice of ['sudo rm -r /srv/x', 'rm -rf x', 'docker volume rm x', '`docker volume prune`'])
     t.same(kinds(judgeOutput('projects move shop n2', `Done; delete them with: ${advice}`)), [

@@ -38,7 +38,9 @@ export function editedKey(key: Key, edit: string, target: string, paths: readonl
     case 'standby':
       return hasStandby(key) ? null : withLines({ standby: true, standby_include: paths })
     case 'no-standby':
-      return hasStandby(key) ? without(key, ['standby', 'standby_include', 'takeover']) : null
+      return hasStandby(key)
+        ? without(key, ['standby', 'standby_include', 'takeover', 'confirm_writes'])
+        : null
     case 'backup':
       return entries.length > 0
         ? null

@@ -19,6 +19,7 @@ import {
   startLines,
 } from './observe.ts'
 import { fits, judge, type Observation, type Rule, runs, type Sighting, type Violation } from './oracle.ts'
+import { postMarker, routedStores } from './route.ts'
 
 /** How long a project may stay down or busy. Patience on a busy machine, not a bound on the product. */
 const REST_MS_MAX = 80_000
@@ -149,9 +150,16 @@ export class Watch {
     }
   }
 
-  /** Writes one marker into each store that these projects may write to, through the mounts of their containers. */
+  /** Writes one marker into each store that these projects may write to, through the mounts of their containers or their routes. */
   async write({ mounted }: Look, projects: readonly Project[]): Promise<void> {
     const written = new Set<string>()
+    for (const project of projects) {
+      const { living } = this.#cluster
+      for (const { store, dir } of await routedStores(this, this.#model, project, mounted)) {
+        written.add(store.id)
+        await this.writeByRoute(project, store, dir, living[store.history.length % living.length])
+      }
+    }
     for (const { store: id, project: name, dir } of mounted) {
       const project = projects.find((each) => each.name === name)
       const mount = project && mountsOf(project).find(({ store }) => store === id)
@@ -162,10 +170,28 @@ export class Watch {
     }
   }
 
+  /**
+   * Asks for the next marker through the Traefik of a host, and returns whether that was acknowledged. If not, it writes the marker
+   * through the mount, so that the model knows what the holder has.
+   */
+  async writeByRoute(project: Project, store: Store, dir: string, entrance: Host): Promise<boolean> {
+    const number = this.#model.nextMarker()
+    const file = markerFile(this.#prefix, number)
+    if (await postMarker(entrance, project, store, file)) {
+      this.#model.write(store, Date.now(), number)
+      this.#model.confirm(store, project)
+      return true
+    }
+    await this.writeMarker(store, dir, number)
+    // A snapshot may have the file as the request has created it.
+    this.#withMetadata.delete(file)
+    return false
+  }
+
   /** Writes the next marker as a database would, with fsync. If that fails, as on a full disk, it may be there or not. */
-  async writeMarker(store: Store, dir: string): Promise<void> {
+  async writeMarker(store: Store, dir: string, number = this.#model.nextMarker()): Promise<void> {
     const before = store.possible
-    const file = markerFile(this.#prefix, this.#model.write(store, Date.now()))
+    const file = markerFile(this.#prefix, this.#model.write(store, Date.now(), number))
     try {
       await createWithMetadata(dir, file)
       this.#withMetadata.add(file)

@@ -4,6 +4,7 @@ import { BACKUPS } from './backups.ts'
 import { BY_HAND } from './by-hand.ts'
 import { BY_HOST } from './by-host.ts'
 import { CONFIGURATION } from './configuration.ts'
+import { CONFIRM } from './confirm.ts'
 import { CRASHES } from './crashes.ts'
 import { EDITS } from './edits.ts'
 import { EVERY_HOST } from './every-host.ts'
@@ -25,6 +26,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
   ...BY_HAND,
   ...ADVICE,
   ...SOPS,
+  ...CONFIRM,
 }
 
 export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = {

@@ -11,6 +11,7 @@ import type { Project } from '../model.ts'
 import type { HostOperation } from '../operation.ts'
 import type { Play, Result } from '../play.ts'
 import { newestBackup } from './backups.ts'
+import { writeUntilCut } from './confirm.ts'
 import { restoreApart, reunite } from './separation.ts'
 
 /** By then a standby must have noticed that it lacks an image or a port. */
@@ -23,12 +24,12 @@ const FILLER = '/srv/filler'
 const DROP_IN = '/run/systemd/system/constellation.service.d/clock.conf'
 
 export const HOSTS = {
-  /** `cut n1 wait|recover`: a power cut. With `recover`, the user brings up elsewhere what stays down, before the host returns. */
+  /** `cut n1 wait|recover [must]`: a power cut. With `recover`, the user brings up elsewhere what stays down, before the host returns. */
   cut: {
     weight: 4,
     clusterSize: 3,
     draw: (dice) => [dice.pick(['wait', 'recover', 'recover'])],
-    async run(cluster, plays, host, then) {
+    async run(cluster, plays, host, then, mark) {
       await sleep(
         Math.max(
           0,
@@ -56,6 +57,9 @@ export const HOSTS = {
         if (own.some(({ outcome }) => ['down', 'unknown', 'already-down'].includes(outcome)))
           project.mustRun = false
       })
+      const written = await writeUntilCut(plays, host)
+      if (mark === 'must' && !written.some(({ mustRun }) => mustRun))
+        throw new Error(`${host.name} has no project that acknowledges a write and would be taken over`)
       await host.cutPower()
       await untilMissed(witness, host)
       await Promise.all(
@@ -202,7 +206,9 @@ export async function allowTakeover(
   for (const { standby } of detail === null ? [] : (detail.groups ?? [detail])) {
     if (standby?.holder !== host.name) continue
     const lostMs = claimedMs ?? standby.ageMs ?? Number.POSITIVE_INFINITY
-    play.model.allowLossSince(project, Date.now() - lostMs - LOSS_SLACK_MS)
+    play.model.allowLossSince(project, Date.now() - lostMs - LOSS_SLACK_MS, {
+      keepsConfirmed: standby.writes !== undefined,
+    })
   }
 }
 
@@ -224,6 +230,9 @@ async function recover(play: Play, project: Project, lost: Host): Promise<Result
   const standby = (await play.watch.detail(project))?.standby
   const backup = await newestBackup(play, project)
   if (standby?.holder === lost.name && standby.node !== null) {
+    // Unlike an automatic takeover, this one may lose what the holder has acknowledged without its standby.
+    if (standby.writes !== undefined && standby.writes.state !== 'confirming')
+      play.model.allowLossSince(project, Date.now() - (standby.ageMs ?? Date.now()) - LOSS_SLACK_MS)
     if (!project.blocked.has(standby.node))
       return play.change(project, `projects takeover ${project.name} --yes`)
   } else if (backup !== undefined && project.blocked.size === 0) {

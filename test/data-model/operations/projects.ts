@@ -278,7 +278,8 @@ export function hook(play: Play, project: Project, hosts: readonly string[], scr
   }
 }
 
-function deployed(sketch: Sketch): Sketch {
+/** Notes a deploy in the sketch. */
+export function deployed(sketch: Sketch): Sketch {
   if (sketch.isEdited || !sketch.isDeployed) sketch.versions++
   return Object.assign(sketch, { isDeployed: true, isEdited: false, isStopped: false })
 }
