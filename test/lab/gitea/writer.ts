@@ -59,6 +59,7 @@ export class Writer {
   /** The kinds of writes to the repository, which `during` makes in turns. */
   commitKinds: readonly GiteaWrite['kind'][] = ['commit']
   readonly token: string
+  readonly #enter: readonly string[]
   readonly #git: readonly string[]
   readonly #curl: readonly string[]
   readonly #address: string
@@ -71,8 +72,9 @@ export class Writer {
       attemptsFrom(lab.enterVisitor).notify({ site, address, at, endedAt: nowMs(), failure })
     const token = /\b[0-9a-f]{40}\b/.exec(newUser)?.[0] ?? ''
     this.token = token
+    this.#enter = lab.enterVisitor
     const forGit = [`Host: ${site}`, `Authorization: Basic ${btoa(`ada:${token}`)}`]
-    this.#git = [...lab.enterVisitor, 'git', ...forGit.flatMap((line) => ['-c', `http.extraHeader=${line}`])]
+    this.#git = ['git', ...forGit.flatMap((line) => ['-c', `http.extraHeader=${line}`])]
     const headers = ['-H', `Host: ${site}`, '-H', `Authorization: token ${token}`]
     this.#curl = [...lab.enterVisitor, 'curl', '-sS', '--noproxy', '*', ...headers]
   }
@@ -167,7 +169,8 @@ export class Writer {
   /** Each push has a branch of its own, so that a later one cannot bring back a lost commit. */
   async #push(id: string): Promise<void> {
     const push = [...this.#git, 'push', '-q', `http://${this.#address}/ada/notes.git`, `main:${id}`]
-    const { code, err } = await runCommand('sh', ['-ec', IN_NEW_REPOSITORY, id, ...push])
+    const [program = '', ...words] = [...this.#enter, 'sh', '-ec', IN_NEW_REPOSITORY, id, ...push]
+    const { code, err } = await runCommand(program, words)
     if (code !== 0) throw new Error(`git push: ${err.slice(0, 300)}`)
   }
 
