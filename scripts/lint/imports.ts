@@ -17,7 +17,7 @@ const PROJECT_FLOORS: readonly (readonly string[])[] = [
   ['spec'],
   ['data'],
   ['images', 'schedule'],
-  ['domains', 'groups', 'runner'],
+  ['confirmation', 'domains', 'groups', 'runner'],
   ['backups', 'figures', 'requests'],
   ['admission', 'builds', 'canary', 'files', 'forecast', 'jobs', 'updates', 'scheduler.ts'],
 ]

@@ -16,7 +16,7 @@
  * - An epoch has one holder, and a host starts containers only on the subvolume of the record's epoch.
  * - An automatic takeover needs a holder that has confirmed the guard, a free lease, and a copy that the standby has confirmed recently
  *   and since its own boot. The new holder starts only under the lease.
- * - With `--confirm-writes`, the record must say `confirming`, and the copy may then have any age (`data/confirmation/held-writes.ts`).
+ * - With `--confirm-writes`, the record must say `confirming`, and the copy may then have any age (`confirmation/held-writes.ts`).
  * - After an orderly shutdown of the holder (`ShutdownMark`), that copy must also have all writes.
  * - A subvolume of an ended epoch is deleted only once a snapshot has its contents. Only a user deletes a snapshot of unsent writes.
  * - A host whose pool has a later epoch than the record, as after a restore of the cluster, changes nothing in it.

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
 import { HostPools } from '../../../../providers/pools/host-pools.ts'
-import { Confirmers } from '../../../../providers/projects/data/confirmation/confirmers.ts'
+import { Confirmers } from '../../../../providers/projects/confirmation/confirmers.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { withPools } from '../../../../providers/projects/data/standby/found-pools.ts'
 import type { HostDialer } from '../../../../providers/projects/data/standby/holder-sockets.ts'

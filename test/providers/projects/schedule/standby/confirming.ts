@@ -5,14 +5,11 @@ import type { StandbyWish } from '../../../../../providers/projects/schedule/sta
 import { demand } from './invariants.ts'
 import type { StandbyModel } from './model.ts'
 import type { ModelWriters } from './model-writers.ts'
+import { sicken } from './sickness.ts'
 import { repair } from './trials.ts'
 
 /** Returns the actions by their descriptions. */
-export function confirmingActions(
-  model: StandbyModel,
-  writers: ModelWriters,
-  name: string,
-): Record<string, () => unknown> {
+export function confirmingActions(model: StandbyModel, writers: ModelWriters): Record<string, () => unknown> {
   const pick = <T>(items: readonly T[]): T => items[Math.floor(model.random() * items.length)] as T
   const writes = () => model.project?.standby?.writes
   const redeploy = (wish: StandbyWish): StandbyModel => {
@@ -39,9 +36,16 @@ export function confirmingActions(
       redeploy({ confirmsWrites: false }).pass(pick([0, 1, 10, 35]))
       redeploy({ confirmsWrites: true })
     },
-    [`the standby goes to ${name} and back`]: scene((_holder, standby) => {
-      redeploy({ on: name }).pass(pick([0, 2, 12]))
-      redeploy({ on: standby })
+    'the option goes on while the holder cannot replace its containers': scene((holder) => {
+      redeploy({ confirmsWrites: false }).pass(15).host(holder).fault = 'blocked'
+      redeploy({ confirmsWrites: true }).pass(10)
+    }),
+    'Docker stops on the holder': () => sicken(model, 'stopped', 150),
+    'the standby goes to another host and back, and hears nothing of it': scene((holder, standby) => {
+      const other = model.hosts.find(({ name }) => name !== holder && name !== standby)
+      model.set(standby, 'astray')
+      redeploy({ on: other?.name }).pass(pick([0, 4, 12]))
+      redeploy({ on: standby }).set(standby, 'up').pass(1)
     }),
     'the standby is lost': scene((_holder, standby) => {
       writers.isIdle = true

@@ -1,5 +1,5 @@
 import type { Versioned } from '../../../../../consensus/records/record.ts'
-import { HeldWrites } from '../../../../../providers/projects/data/confirmation/held-writes.ts'
+import { HeldWrites } from '../../../../../providers/projects/confirmation/held-writes.ts'
 import type { SecuredCopy } from '../../../../../providers/projects/data/standby/cycles.ts'
 import { epochOf, isBeingTakenOver } from '../../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'

@@ -1,4 +1,4 @@
-import type { WritesChange } from '../../../../../providers/projects/data/confirmation/held-writes.ts'
+import type { WritesChange } from '../../../../../providers/projects/confirmation/held-writes.ts'
 import { dataHolderOf, epochOf } from '../../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { demand } from './invariants.ts'

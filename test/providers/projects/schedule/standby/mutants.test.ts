@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import t from 'tap'
 import { mutate } from '../../../../sim/mutant-runs.ts'
+import { CONFIRMING_MUTANTS } from './confirming-mutants.ts'
 import { STANDBY_MUTANTS, type StandbyMutant } from './mutants.ts'
 import { StandbySimulation, TwoHostSimulation } from './simulation.ts'
 
@@ -21,7 +22,7 @@ async function simulationWith(
   const hooks = registerHooks({
     resolve(specifier, context, next) {
       const found = next(specifier, context)
-      return /\/projects\/(schedule\/|groups\/|data\/confirmation\/|model\/pooled)/.test(found.url)
+      return /\/projects\/(schedule\/|groups\/|confirmation\/|model\/pooled)/.test(found.url)
         ? { ...found, url: found.url + query }
         : found
     },
@@ -36,7 +37,7 @@ async function simulationWith(
 t.setTimeout(600_000)
 
 t.test('the simulation finds each bug that is put into the scheduler', { timeout: 600_000 }, async (t) => {
-  for (const [index, mutant] of STANDBY_MUTANTS.entries()) {
+  for (const [index, mutant] of [...STANDBY_MUTANTS, ...CONFIRMING_MUTANTS].entries()) {
     const { simulation = 'StandbySimulation' } = mutant
     const flawed = await simulationWith(mutant, `?${index}`)
     let found: string | null = null

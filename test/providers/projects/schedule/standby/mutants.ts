@@ -1,7 +1,7 @@
 /** A bug in the scheduler's decisions about a standby. */
 export interface StandbyMutant {
   readonly sentence: string
-  /** Below `providers/projects/schedule`. */
+  /** Relative to `providers/projects/schedule`. */
   readonly file: string
   /** It must occur exactly once in the file. */
   readonly from: string

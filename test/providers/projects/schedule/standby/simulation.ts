@@ -83,7 +83,7 @@ export class StandbySimulation {
       if (model.project?.move && model.random() < 0.3) failNextStart(model)
       model.pass(this.#pick([0.5, 1, 2, 3, 4, 6, 8, 12]))
       if (model.random() < 0.6) this.#act((name) => this.#faults(name))
-      if (writers && model.random() < 0.6) this.#act((name) => confirmingActions(model, writers, name))
+      if (writers && model.random() < 0.6) this.#act(() => confirmingActions(model, writers))
       if (this.#hasSickness && model.random() < 0.3) this.#act(() => this.#sicknesses())
       if (this.#hasShutdowns && model.random() < 0.4) this.#act((name) => this.#shutdowns(name))
       model.pass(this.#pick([0, 0, 1, 4, 8, 13, 20, 45]))

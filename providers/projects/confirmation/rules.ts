@@ -1,10 +1,10 @@
 /* What a record and the cluster mean for the answers that a host holds. `held-writes.ts` acts on it. */
 
-import { dataHolderOf, epochOf, isBeingTakenOver, isPooled, type PooledProject } from '../../model/pooled.ts'
-import type { Project } from '../../model/project.ts'
-import { copiesOf, isRemoved } from '../../model/record.ts'
-import { type Cluster, currentReport, nodeOf, sicknessOf } from '../../schedule/cluster.ts'
-import { poolReportOf } from '../../schedule/standby/choosing.ts'
+import { dataHolderOf, epochOf, isBeingTakenOver, isPooled, type PooledProject } from '../model/pooled.ts'
+import type { Project } from '../model/project.ts'
+import { copiesOf, isRemoved } from '../model/record.ts'
+import { type Cluster, currentReport, nodeOf, sicknessOf } from '../schedule/cluster.ts'
+import { poolReportOf } from '../schedule/standby/choosing.ts'
 
 /** An answer may `pass` at once, must `wait` for the standby, or is `refused` because the project continues without its write. */
 export type Treatment = 'pass' | 'wait' | 'refused'

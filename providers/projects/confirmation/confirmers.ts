@@ -1,4 +1,4 @@
-import type { LocalWritesState } from '../../model/standby.ts'
+import type { LocalWritesState } from '../model/standby.ts'
 import { type ConfirmerCollaborators, ProjectConfirmer } from './project-confirmer.ts'
 import { confirmsOn } from './rules.ts'
 

@@ -8,12 +8,12 @@
  * - Before that, the standby has acknowledged a cycle that was requested after that very record was read.
  */
 
-import type { Versioned } from '../../../../consensus/records/record.ts'
-import { epochOf, isBeingTakenOver, isPooled, type PooledProject, withStandby } from '../../model/pooled.ts'
-import type { Project } from '../../model/project.ts'
-import { type LocalWritesState, ROUND_MS, type WritesState } from '../../model/standby.ts'
-import type { Cluster } from '../../schedule/cluster.ts'
-import type { SecuredCopy } from '../standby/cycles.ts'
+import type { Versioned } from '../../../consensus/records/record.ts'
+import type { SecuredCopy } from '../data/standby/cycles.ts'
+import { epochOf, isBeingTakenOver, isPooled, type PooledProject, withStandby } from '../model/pooled.ts'
+import type { Project } from '../model/project.ts'
+import { type LocalWritesState, ROUND_MS, type WritesState } from '../model/standby.ts'
+import type { Cluster } from '../schedule/cluster.ts'
 import {
   conditionOfStandby,
   confirmsOn,

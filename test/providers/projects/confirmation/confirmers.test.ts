@@ -1,24 +1,24 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { pino } from 'pino'
 import t, { type Test } from 'tap'
-import type { Host } from '../../../../../agent/contract/host.ts'
-import { offerConfirmer } from '../../../../../agent/features/projects/wiring/own-data.ts'
-import { noLeader } from '../../../../../consensus/errors.ts'
-import { Confirmers } from '../../../../../providers/projects/data/confirmation/confirmers.ts'
-import { Cycles } from '../../../../../providers/projects/data/standby/cycles.ts'
+import type { Host } from '../../../../agent/contract/host.ts'
+import { offerConfirmer } from '../../../../agent/features/projects/wiring/own-data.ts'
+import { noLeader } from '../../../../consensus/errors.ts'
+import { Confirmers } from '../../../../providers/projects/confirmation/confirmers.ts'
+import { Cycles } from '../../../../providers/projects/data/standby/cycles.ts'
 import {
   type PooledProject,
   withEpoch,
   withoutStandby,
   withStandby,
-} from '../../../../../providers/projects/model/pooled.ts'
-import type { Project } from '../../../../../providers/projects/model/project.ts'
-import type { WritesState } from '../../../../../providers/projects/model/standby.ts'
-import { ProjectStore, type SealedValues } from '../../../../../providers/projects/model/store.ts'
-import { FakeConsensus } from '../../../../agent/http/fake-consensus.ts'
-import { FakeTimers } from '../../../../fake-timers.ts'
-import { safety } from '../../../../safety.ts'
-import { StandbyModel } from '../../schedule/standby/model.ts'
+} from '../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { WritesState } from '../../../../providers/projects/model/standby.ts'
+import { ProjectStore, type SealedValues } from '../../../../providers/projects/model/store.ts'
+import { FakeConsensus } from '../../../agent/http/fake-consensus.ts'
+import { FakeTimers } from '../../../fake-timers.ts'
+import { safety } from '../../../safety.ts'
+import { StandbyModel } from '../schedule/standby/model.ts'
 
 const MODEL = new StandbyModel().deploy('good', { isWanted: true, confirmsWrites: true }).pass(25)
 const RECORD = MODEL.record as PooledProject
