@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { GATHER_MS } from '../../../../providers/reach/gate/batches.ts'
+import { Exchanges } from '../../../../providers/reach/gate/exchanges.ts'
 import { fc } from '../../../fast-check.ts'
 import { safety } from '../../../safety.ts'
 import { GET, OK, POST, scene } from './scene.ts'
@@ -104,3 +106,49 @@ t.test(
     t.pass('and all bytes arrive unchanged')
   },
 )
+
+t.test('broken messages throw nothing, and nothing passes on a connection without a read', async (t) => {
+  const words = fc.constantFrom(
+    ...[
+      POST,
+      OK,
+      'PUT / HTTP/1.1\r\n',
+      'PUT / HTTP/1.0\r\n',
+      'CONNECT a:1 HTTP/1.1\r\n',
+      'HTTP/1.1 200 OK\r\n',
+      'HTTP/1.1 101 X\r\nUpgrade: h2c\r\n',
+    ],
+    ...[
+      'Connection: upgrade\r\nUpgrade: h2c\r\n',
+      'Connection: close\r\n',
+      'Expect: 100-continue\r\n',
+      '\r\n',
+      '\0',
+    ],
+    ...[
+      sized('x'.repeat(70_000)),
+      chunked('x'),
+      'Transfer-Encoding: chunked\r\n\r\n',
+      'PUT / HTTP/1.1\r\nConnection: upgrade\r\nUpgrade: h2c\r\n',
+    ],
+  )
+  const chunk = fc.record({
+    text: fc.array(words, { minLength: 1, maxLength: 3 }),
+    isRequest: fc.boolean(),
+    waits: fc.boolean(),
+  })
+  await fc.assert(
+    fc.asyncProperty(fc.array(chunk), async (chunks) => {
+      const exchanges = new Exchanges(() => {})
+      for (const { text, isRequest, waits } of chunks) {
+        const bytes = Buffer.from(text.join(''))
+        if (isRequest) exchanges.fromClient(bytes)
+        else exchanges.fromApplication(bytes, (verdict) => assert.notEqual(verdict, 'pass'))
+        if (waits) await setImmediate()
+      }
+      exchanges.close()
+    }),
+    { numRuns: 2000 },
+  )
+  t.pass()
+})
