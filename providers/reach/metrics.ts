@@ -1,13 +1,14 @@
 import type { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { Timers } from '../../runtime/clock.ts'
-import { MetricGroup } from '../../runtime/metrics.ts'
+import { MetricGroup, type Series } from '../../runtime/metrics.ts'
 import { codeOf } from './errors.ts'
 import type { TrafficUsage } from './usage.ts'
 
 /** The metrics of held answers, by project. */
 export interface GateMetrics {
   readonly heldSeconds: Histogram
-  readonly held: Gauge<'project'>
+  /** Returns the held answers. A scrape calls it before it reads the other two, so it may remove their series. */
+  held: () => readonly Series[]
   readonly givenUp: Counter<'project' | 'reason'>
 }
 
@@ -55,19 +56,24 @@ export class ReachMetrics {
       'how',
     ])
     this.retries = group.counter('retries_total', 'Connections of Traefik that went to an equal copy.')
+    const unnamed = 'With access control the label `project` is empty.'
+    group.readGauges(
+      'gate_held_answers',
+      `Answers that wait for the confirmation of their writes. ${unnamed}`,
+      ['project'],
+      () => this.gate.held(),
+    )
     this.gate = {
       heldSeconds: group.histogram(
         'gate_held_seconds',
-        'Time for which an answer, or a batch of a long one, has waited for the confirmation of its writes.',
+        `Time for which an answer, or a batch of a long one, has waited for the confirmation of its writes. ${unnamed}`,
         [0.005, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5, 30],
         ['project'],
       ),
-      held: group.gauge('gate_held_answers', 'Answers that wait for the confirmation of their writes.', [
-        'project',
-      ]),
+      held: () => [],
       givenUp: group.counter(
         'gate_given_up_total',
-        'Held answers that were not sent: `timeout`, `refused` if the writes could not be confirmed, or `busy` if too many were held.',
+        `Held answers that were not sent: \`timeout\`, \`refused\` if the writes could not be confirmed, or \`busy\` if too many were held. ${unnamed}`,
         ['project', 'reason'],
       ),
     }

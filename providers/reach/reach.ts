@@ -96,6 +96,8 @@ export interface ReachCollaborators {
   readonly onFallback?: (address: string, copy: ServiceCopy) => void
   /** Returns what releases the answers that the gate holds. Without it, no write is acknowledged. */
   readonly confirmer?: () => WriteConfirmer | undefined
+  /** Metrics name projects only while this says that access control is off. */
+  readonly isAccessOff?: () => boolean
   readonly admitsContainer: ContainerCheck
   readonly agentListeners: () => readonly AgentListener[]
   readonly clock: Timers

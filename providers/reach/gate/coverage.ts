@@ -97,6 +97,8 @@ function bypassOf(
   const who =
     'clients that connect there are not covered, nor is a Traefik that still has the routes from before'
   if (networkMode === 'host') return `its port is open on the host: ${who}`
+  if (/^(service|container):/.test(networkMode ?? ''))
+    return `the container whose network it shares may publish its port: ${who}`
   const ports = targets.map((target) => objectAt(target).port)
   const open = publishedPorts.find((port) => ports.includes(String(port)))
   if (open !== undefined) return `its port ${open} is also published: ${who}`

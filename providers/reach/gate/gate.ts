@@ -15,17 +15,15 @@
 
 import type { Duplex } from 'node:stream'
 import type { Timers } from '../../../runtime/clock.ts'
-import type { ReachMetrics } from '../metrics.ts'
 import { GatedConnection } from './gated-connection.ts'
-import { GATE_LIMITS, type GateLimits, GateUsage } from './limits.ts'
+import { GATE_LIMITS, type GateLimits, GateUsage, type UsageCollaborators } from './limits.ts'
 import type { WriteConfirmer } from './types.ts'
 
 /** What the gate works with. */
-export interface GateCollaborators {
+export interface GateCollaborators extends UsageCollaborators {
   /** Without a confirmer, every held answer is given up. */
   readonly confirmer?: () => WriteConfirmer | undefined
   readonly clock: Timers
-  readonly metrics: Pick<ReachMetrics, 'gate'>
 }
 
 /** The gate of one agent. */
@@ -35,7 +33,7 @@ export class Gate {
 
   constructor(collaborators: GateCollaborators, limits: GateLimits = GATE_LIMITS) {
     this.#with = collaborators
-    this.#usage = new GateUsage(limits, collaborators.metrics.gate)
+    this.#usage = new GateUsage(limits, collaborators)
   }
 
   /** Returns the stream to use in place of a new connection to an application of this project. */

@@ -28,7 +28,7 @@ interface Admission {
   readonly isGated: boolean
 }
 
-interface TunnelServerCollaborators extends GateCollaborators {
+interface TunnelServerCollaborators extends Omit<GateCollaborators, 'isHere'> {
   readonly local: Pick<LocalCatalog, 'record'>
   readonly membership: Pick<Membership, 'get'>
   /** Where this host reaches a port of a running container; else null. */
@@ -94,7 +94,14 @@ export class TunnelServer {
   }
 
   #behindGate(socket: Duplex, project: string): Duplex {
-    this.#gate ??= new (gateModule().Gate)(this.#with)
+    this.#gate ??= new (gateModule().Gate)({
+      ...this.#with,
+      isHere: (name) =>
+        this.#with.local
+          .record()
+          .services.values()
+          .some((service) => gateProject(service) === name),
+    })
     return this.#gate.wrap(socket, project)
   }
 

@@ -238,3 +238,23 @@ t.test('a client that leaves ends its confirmation', async (t) => {
   await until(() => app.end === 'reset')
   t.same([calls[0].signal.aborted, await metric('held_answers'), clock.pending()], [true, 0, []])
 })
+
+t.test('metrics name no project that has left, and none under access control', async (t) => {
+  const { open, calls, host, registry } = await scene(t)
+  for (const project of ['shop', 'shop', 'shop', 'blog', 'wiki']) {
+    const { client, app } = await open(project)
+    await client.send(POST)
+    await app.send(OK)
+  }
+  calls[0].resolve()
+  calls[1].reject(new Error('taken over'))
+  calls[4].resolve()
+  await turns()
+  const named = async () => [...new Set((await registry.metrics()).match(/shop|blog|wiki/g))].sort()
+  t.same(await named(), ['blog', 'shop', 'wiki'])
+  host.gone = 'wiki'
+  t.same(await named(), ['blog', 'shop'])
+  host.isAccessOff = false
+  t.same(await named(), [])
+  t.match(await registry.metrics(), 'gate_held_answers{project=""} 2\n')
+})

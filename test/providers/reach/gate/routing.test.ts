@@ -19,7 +19,7 @@ const labelled = (labels = {}) => ({ 'traefik.enable': 'true', [GATE_LABEL]: 'sh
 
 /** The instance of a labelled container on a host whose tunnels are off. */
 function copyOf(labels = {}, parts: object = PUBLISHED) {
-  const options = { ...OPTIONS, routableNetworks: new Set(['overlay']) }
+  const options = { ...OPTIONS, routableNetworks: new Set(['overlay']), lookUp: () => container(PUBLISHED) }
   const made = translate(container({ exposed: ['80/tcp'], labels: labelled(labels), ...parts }), options)
   return {
     ...instance({}),
@@ -46,6 +46,7 @@ t.test('a covered route leads only to the gate, however else the port can be rea
     PUBLISHED,
     { ports: { '80/tcp': ['127.0.0.1:80'] } },
     { mode: 'host' },
+    { mode: 'container:vpn', networks: {} },
     { networks: { overlay: '10.9.0.2' } },
   ]
   for (const labels of [
@@ -107,6 +108,7 @@ t.test('each router is judged by the servers below it', async (t) => {
   ])
   t.equal(routeCoverage({ labels, publishedPorts: [22] })[0].bypass, null)
   t.match(routeCoverage({ labels, networkMode: 'host' })[0].bypass, 'open on the host')
+  t.match(routeCoverage({ labels, networkMode: 'service:vpn' })[0].bypass, 'may publish its port')
   t.same(routeCoverage({ labels: { ...labels, 'traefik.enable': 'false' } }), [])
 })
 

@@ -67,7 +67,17 @@ export async function scene(t: Test, limits: Partial<GateLimits> = {}) {
   const [clock, usage, registry] = [new FakeTimers(), new TrafficUsage(), new Registry()]
   const metrics = new ReachMetrics(usage, registry)
   const confirmer = new ManualConfirmer()
-  const gate = new Gate({ clock, metrics, confirmer: () => confirmer }, { ...GATE_LIMITS, ...limits })
+  const host = { isAccessOff: true, gone: '' }
+  const gate = new Gate(
+    {
+      isAccessOff: () => host.isAccessOff,
+      isHere: (project) => project !== host.gone,
+      clock,
+      metrics,
+      confirmer: () => confirmer,
+    },
+    { ...GATE_LIMITS, ...limits },
+  )
   const traffic = new CarriedTraffic({ clock, usage, metrics, options: () => ({ connectionsMax: 100 }) })
   const { server, port } = await serve(t, (socket) => socket.setNoDelay())
   const pair = async (): Promise<Socket[]> => {
@@ -85,6 +95,7 @@ export async function scene(t: Test, limits: Partial<GateLimits> = {}) {
     calls: confirmer.calls,
     metric: (name: string, labels = {}) => metric(registry, `constellation_reach_gate_${name}`, labels),
     registry,
+    host,
     async open(project = 'shop') {
       const [[client, front], [back, app]] = [await pair(), await pair()]
       traffic.upstream(gate.wrap(back, project)).join(front)
