@@ -27,6 +27,8 @@ export function copyLines(
 
 /** The state may be stale on the survivor of two hosts and after a recovery, and may change while the user reads the question. */
 function confirmationLine({ state }: WritesDetail, from: string, to: string): string {
+  if (state === 'stalled')
+    return `${from} answers no writes now. The copy has those that ${to} has confirmed, but may lack any that ${from} has answered alone before.`
   return state === 'confirming'
     ? `Writes were being confirmed, as far as this node knows. The copy has all of those, but none that ${from} may have answered after losing touch with ${to}.`
     : `Writes were not being confirmed, so the copy may lack writes that ${from} has answered.`

@@ -83,12 +83,14 @@ t.test('each revision is deployed once, the newest after a rollout, and none wit
 t.test('a revision changes the settings in its file, and only reports a loss', async (t) => {
   const { push, follow, finish, take, record, findings, standing } = await following(t)
   const revision = (lines: string) => ({ 'compose.yaml': withKey(WITH_DB, lines) })
-  await push(revision('standby: true, takeover: manual'))
+  await push(revision('standby: true, takeover: manual, confirm_writes: true'))
   await follow()
   await finish()
+  t.equal(record().standby.writes, 'alone')
   await take(revision('standby: true'))
   await finish()
   t.equal(record().standby.takeover, 'auto')
+  t.equal(record().standby.writes, undefined)
   await take(revision(''))
   t.match(record(), { rollout: null, standby: { isWanted: true } }, safety('a push deletes no snapshots'))
   t.match(findings(), [

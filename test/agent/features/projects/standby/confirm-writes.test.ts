@@ -72,7 +72,7 @@ t.test('a later deploy keeps the option and its state, and cannot drop the last 
   const { deploy, record, cli } = await confirming(t)
   t.match((await deploy('--dry-run --confirm-writes')).out, /would change nothing/)
   t.match((await cli('projects export shop')).out, /confirm_writes: true/)
-  const unrouted = WITH_DB.replace('enable=true', 'enable=false')
+  const unrouted = WITH_DB.replace('traefik.enable=true', '')
   t.match(await deploy('-d', unrouted), { code: 1, err: /would cover nothing/ })
   t.match(await deploy('--dry-run --no-standby', unrouted), { code: 0 })
   await deploy('-d', CHANGED)
@@ -196,13 +196,15 @@ t.test('blocked writes are visible without a quorum', async (t) => {
 })
 
 t.test('the question of a takeover tells the state', async (t) => {
-  const { enter, cli, lose } = await confirming(t)
+  const { enter, cli, lose, world } = await confirming(t)
   lose('n1')
   t.match((await cli('projects takeover shop')).err, /were being confirmed, as far as this node knows/)
   for (const state of ['alone', 'catching-up'] as const) {
     await enter(state)
     t.match((await cli('projects takeover shop')).err, /may lack writes that n1 has answered/)
   }
+  world.pools = { n1: poolWith([], { writes: 'stalled' }) }
+  t.match((await cli('projects takeover shop')).err, /n1 answers no writes now/)
 })
 
 t.test('what-if tells what is kept, and when writes stop', async (t) => {
