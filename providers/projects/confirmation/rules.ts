@@ -33,8 +33,8 @@ export function confirmsOn(project: Project | null | undefined, node: string): p
 export function isGated(project: PooledProject, cluster: Cluster): boolean {
   const [copy] = copiesOf(project)
   if (copy?.holdsAnswers !== true || copy.version === null) return false
-  const state = currentReport(project, copy, cluster)?.state
-  return state === 'ready' || state === 'sick'
+  // A copy can be `sick` in the middle of an update, while old containers still serve.
+  return currentReport(project, copy, cluster)?.state === 'ready'
 }
 
 /** Judges the standby: it is `well`, `doubtful` while it is silent or lags, or `leaving` if no confirmation can be expected of it. */
