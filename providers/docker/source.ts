@@ -183,6 +183,11 @@ export class DockerSource {
     this.#watcher.inspectAgain(id)
   }
 
+  /** As `DockerWatcher.setEarlyPass`. */
+  setEarlyPass(id: string, startedAt: string, hasPassed: boolean): void {
+    this.#watcher.setEarlyPass(id, startedAt, hasPassed)
+  }
+
   /** Lists the containers with these names in the catalog, because middlewares call them. */
   setCalled(called: CalledPorts): void {
     if (isDeepStrictEqual(called, this.#called)) return

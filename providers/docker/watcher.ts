@@ -1,7 +1,7 @@
 import type { Logger } from 'pino'
 import { backoffMs } from '../../runtime/backoff.ts'
 import type { Timers } from '../../runtime/clock.ts'
-import type { Container } from './engine/container.ts'
+import { type Container, withEarlyPass } from './engine/container.ts'
 import type { EngineEvent } from './engine/events.ts'
 import type { ContainerEngine, EngineInfo } from './engine/types.ts'
 import { DockerError } from './errors.ts'
@@ -83,6 +83,8 @@ export class DockerWatcher {
   readonly #with: WatcherCollaborators
   readonly #containers = new Map<string, Container>()
   readonly #dirty = new Map<string, Dirty>()
+  /** The run in which a container has passed an early check, by its id. */
+  readonly #earlyPasses = new Map<string, string>()
   readonly #stops = new Stops(this.#containers)
   #standing: EngineStanding
   #wake = () => {}
@@ -126,6 +128,13 @@ export class DockerWatcher {
     const now = this.#with.timers.now()
     this.#dirty.set(id, { firstMs: now, again: false, isRetry: true, ...this.#dirty.get(id), dueMs: now })
     this.#wake()
+  }
+
+  /** Sets whether one run of a container counts as healthy while the engine still calls it starting. */
+  setEarlyPass(id: string, startedAt: string, hasPassed: boolean): void {
+    if (hasPassed) this.#earlyPasses.set(id, startedAt)
+    else if (this.#earlyPasses.get(id) === startedAt) this.#earlyPasses.delete(id)
+    this.inspectAgain(id)
   }
 
   async start(): Promise<void> {
@@ -287,7 +296,7 @@ export class DockerWatcher {
         try {
           const container = await engine.inspect(id, signal)
           if (container === null) this.#containers.delete(id)
-          else this.#containers.set(id, container)
+          else this.#containers.set(id, withEarlyPass(container, this.#earlyPasses.get(id)))
           this.#stops.inspected(id)
           // Names are unique, so the former owner of this one has gone. Beside it, its successor would get another id in the catalog.
           for (const other of this.#containers.values()) {

@@ -237,6 +237,15 @@ function secretsIn(root: Json): string[] {
   return [...variables, ...commands.flatMap(passwordsIn)]
 }
 
+/**
+ * Returns a container as healthy if the agent has seen its HEALTHCHECK pass, and the engine has not decided yet.
+ * @param passedRun the `startedAt` of the run in which the check has passed
+ */
+export function withEarlyPass<T extends Container>(container: T, passedRun: string | undefined): T {
+  const counts = container.health?.status === 'starting' && container.startedAt === passedRun
+  return counts ? { ...container, health: { status: 'healthy', output: '' } } : container
+}
+
 function readHealth(state: Json, mask: Mask): ContainerHealth | null {
   // Podman before 4.4 uses either name.
   const { Status, Log } = object(state.Health ?? state.Healthcheck)

@@ -23,6 +23,7 @@ import { isSetAside, leaving, vacateLeft } from './names/departure.ts'
 import { clearForEmptyStart, nameForNewItem } from './names/empty-start.ts'
 import { FolderLinks, poolFoldersOf } from './names/folder-links.ts'
 import { helperOf } from './names/renaming.ts'
+import { showsNamesAtStart } from './names/timing.ts'
 import { requireNoNestedLinks } from './nested-links.ts'
 import { historyOf } from './origins.ts'
 import {
@@ -105,6 +106,7 @@ export class LocalData implements RunnerData {
       [],
       signal,
     )
+    if (showsNamesAtStart(project)) return places
     await this.#links.link(
       project,
       version,
@@ -112,6 +114,26 @@ export class LocalData implements RunnerData {
       signal,
     )
     return places
+  }
+
+  async showNames(
+    project: Project,
+    version: Version,
+    places: DataLocations,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (!isPooled(project) || !showsNamesAtStart(project)) return
+    // The keeper tries again after the move, and reports a pool that fails.
+    await this.#standbys()
+      .keeperOf(project)
+      .showNames(project, signal)
+      .catch(() => {})
+    await this.#links.link(
+      project,
+      version,
+      { ...places, ...poolFoldersOf(project, places, this.#host.dataDir()) },
+      signal,
+    )
   }
 
   async findOwn(project: Project, plan: JoiningPlan, signal: AbortSignal): Promise<DataLocations> {

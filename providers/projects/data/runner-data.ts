@@ -79,6 +79,13 @@ export interface RunnerData {
     order: Omit<EditOrder, 'roots' | 'journals'>,
     signal: AbortSignal,
   ): Promise<EditResult>
+  /** Makes the user's names lead to the data of a pool, if `open` has left that until the containers start. Never rejects. */
+  showNames(
+    project: Project,
+    version: Version,
+    places: Readonly<Record<string, DataPlace>>,
+    signal: AbortSignal,
+  ): Promise<void>
   /** Waits a bounded time until the standby of a project, if it has one, has all writes so far. Never rejects. */
   replicate(project: Project, signal: AbortSignal): Promise<void>
   /** Returns `Pool.cgroupParent` for a project whose data are in a pool; otherwise null. @throws DockerError */

@@ -64,6 +64,8 @@ export interface Traffic {
   problemOf(container: string): string | null
   /** Has a container that was just started registered at once. */
   started(container: string): void
+  /** Sets whether one run of a container counts as healthy while the engine still calls it starting (`early-checks.ts`). */
+  setEarlyPass(container: string, startedAt: string, hasPassed: boolean): void
   /** Calls `listener` when containers have changed. Returns the function that ends this. */
   onChange(listener: () => void): () => void
 }

@@ -13,6 +13,7 @@ import { stopMs } from '../../docker/stops.ts'
 import type { InfoClient } from '../data/storage.ts'
 import { DEFAULT_CHECK, type FirstCheck } from '../model/health-limit.ts'
 import { LABELS } from '../model/project.ts'
+import type { EarlyChecks } from './early-checks.ts'
 
 /** A container of a Compose project. */
 export interface ProjectContainer extends Container {
@@ -51,10 +52,17 @@ export class Containers {
   readonly #project: string
   readonly #engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>
   readonly #secretsOf: SecretsOf | undefined
+  readonly #earlyChecks: EarlyChecks | undefined
   /** The ids of the containers whose last run `stop` has ended. */
   readonly #stopped = new Set<string>()
 
-  constructor(project: string, engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>, secretsOf?: SecretsOf) {
+  constructor(
+    project: string,
+    engine: Pick<DockerEngine, 'use' | 'start' | 'stop'>,
+    secretsOf?: SecretsOf,
+    earlyChecks?: EarlyChecks,
+  ) {
+    this.#earlyChecks = earlyChecks
     this.#secretsOf = secretsOf
     this.#project = project
     this.#engine = engine
@@ -86,6 +94,7 @@ export class Containers {
         .getContainer(id)
         .inspect({ abortSignal })
         .then((inspection) => read(inspection, this.#secretsOf))
+        .then((container) => this.#earlyChecks?.apply(container) ?? container)
         .catch(unlessStatus(404)),
     )
   }
@@ -140,6 +149,7 @@ export class Containers {
         .remove({ v: false, abortSignal } as object)
         .catch(unlessStatus(404))
     await this.#engine.use(signal, call, REMOVAL_MS)
+    this.#earlyChecks?.forget(id)
     this.#stopped.delete(id)
   }
 

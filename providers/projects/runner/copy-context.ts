@@ -17,6 +17,7 @@ import { unmetDependencies } from '../schedule/dependencies.ts'
 import { awaitAddress, requireBoundAddress } from './address-wait.ts'
 import type { RunnerCollaborators, Share } from './collaborators.ts'
 import { Containers, type ProjectContainer } from './containers.ts'
+import { EarlyChecks } from './early-checks.ts'
 import { isTransient, NoData } from './errors.ts'
 import { OneOffs } from './exec/one-offs.ts'
 import type { Folders } from './folders.ts'
@@ -40,6 +41,7 @@ export class CopyContext {
   readonly folders: Folders
   readonly saved: SavedState
   readonly containers: Containers
+  readonly earlyChecks: EarlyChecks
   readonly versions: Versions
   readonly oneOffs: OneOffs = new OneOffs(this)
   readonly with: RunnerCollaborators
@@ -78,7 +80,13 @@ export class CopyContext {
     this.#node = node
     this.#records = records
     this.#lifetime = lifetime
-    this.containers = new Containers(this.name, collaborators.engine, (each) => this.versions.secretsOf(each))
+    this.earlyChecks = new EarlyChecks(collaborators, lifetime)
+    this.containers = new Containers(
+      this.name,
+      collaborators.engine,
+      (each) => this.versions.secretsOf(each),
+      this.earlyChecks,
+    )
     this.versions = new Versions(this.name, { ...collaborators, folders, saved })
   }
 
@@ -126,8 +134,8 @@ export class CopyContext {
   /** Whether this host has the project's networks while it runs nothing, since creating or removing them later would be downtime. */
   get keepsNetworks(): boolean {
     const { project, assignment } = this
-    const isMoving =
-      this.#dataMove !== null && this.#dataMove.step !== 'starting' && project.wanted === 'running'
+    const move = project.move?.kind === 'adoption' ? project.move : this.#dataMove
+    const isMoving = move !== null && move.step !== 'starting' && project.wanted === 'running'
     return this.isStandingBy || ((isMoving || this.hasMovedIn) && assignment?.version === null)
   }
 

@@ -1,76 +1,135 @@
 import type { Timers } from '../../../runtime/clock.ts'
 import { wait } from '../../../runtime/wait.ts'
+import { withEarlyPass } from '../../docker/engine/container.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
+import { refusalIn } from '../../docker/engine/refusals.ts'
+import type { FirstCheck } from '../model/health-limit.ts'
+import type { Traffic } from './collaborators.ts'
 import type { ProjectContainer } from './containers.ts'
 import type { ImageCheck } from './plan/start-interval.ts'
 
 interface EarlyCheckCollaborators {
   readonly engine: Pick<DockerEngine, 'use'>
+  readonly traffic: Pick<Traffic, 'setEarlyPass'>
   readonly timers: Timers
 }
 
-const PAUSE_MS = { result: 100, nextCheck: 400 }
+/** One run of a container. */
+interface CheckedRun extends FirstCheck {
+  readonly id: string
+  readonly startedAt: string
+  hasPassed: boolean
+}
+
+const PAUSE_MS = { result: 50, nextCheck: 400, engineResult: 1_000 }
 
 /**
- * Docker runs a health check only one interval after a start. After a restart of Docker, each service that waits for another would be
- * down for that much longer than under plain Compose, so the agent runs the same check until then.
+ * Without `start_interval`, Docker first runs a health check one interval after a start, which is downtime. So the agent runs the same
+ * check itself. A failure counts for nothing, and a pass counts until Docker has a later result.
  */
 export class EarlyChecks {
   readonly #with: EarlyCheckCollaborators
-  readonly #onPass: () => void
-  /** The latest run of each container, by its name. */
-  readonly #runs = new Map<string, { readonly startedAt: string; hasPassed: boolean }>()
+  readonly #lifetime: AbortSignal
+  /** The latest checked run of each container, by its id. */
+  readonly #runs = new Map<string, CheckedRun>()
 
-  constructor(collaborators: EarlyCheckCollaborators, onPass: () => void) {
+  constructor(collaborators: EarlyCheckCollaborators, lifetime: AbortSignal) {
     this.#with = collaborators
-    this.#onPass = onPass
+    this.#lifetime = lifetime
   }
 
-  /** Tells whether a running container is healthy. The first call for a container that is still starting begins its checks. */
-  isHealthy(container: ProjectContainer, signal: AbortSignal): boolean {
-    const { name, startedAt, health } = container
-    if (health?.status !== 'starting') return health === null || health.status === 'healthy'
-    const known = this.#runs.get(name)
-    if (known?.startedAt === startedAt) return known.hasPassed
-    const run = { startedAt, hasPassed: false }
-    this.#runs.set(name, run)
-    this.#passes(container, signal).then(
-      (hasPassed) => {
-        run.hasPassed = hasPassed
-        if (hasPassed) this.#onPass()
-      },
-      // Docker's own check decides then.
-      () => {},
+  /** Begins to check a container that is still starting, once for each of its runs. */
+  begin({ id, startedAt, isUp, health, check }: ProjectContainer): void {
+    if (!isUp || health?.status !== 'starting' || check === null) return
+    if (this.#runs.get(id)?.startedAt === startedAt) return
+    const run = { id, startedAt, ...check, hasPassed: false }
+    this.#runs.set(id, run)
+    // After an error, Docker's own check decides.
+    this.#follow(run).catch(() => {})
+  }
+
+  /** Returns the container as healthy if an early pass counts for it now. */
+  apply(container: ProjectContainer): ProjectContainer {
+    const run = this.#runs.get(container.id)
+    return withEarlyPass(container, run?.hasPassed ? run.startedAt : undefined)
+  }
+
+  /** Call it when a container has been removed. */
+  forget(id: string): void {
+    this.#runs.delete(id)
+  }
+
+  async #follow(run: CheckedRun): Promise<void> {
+    const { traffic, timers } = this.#with
+    if (!(await this.#passes(run))) return
+    const passedAtMs = Date.now()
+    // Docker may have a check under way, and the next one follows an interval after its end.
+    const untilMs = timers.now() + run.intervalMs + 2 * run.timeoutMs
+    run.hasPassed = true
+    traffic.setEarlyPass(run.id, run.startedAt, true)
+    try {
+      while (timers.now() < untilMs) {
+        await this.#pause(PAUSE_MS.engineResult)
+        const health = (await this.#inspectStarting(run))?.State.Health
+        if (health === undefined || health.Log?.some(({ Start }) => Date.parse(Start) >= passedAtMs)) return
+      }
+    } finally {
+      run.hasPassed = false
+      traffic.setEarlyPass(run.id, run.startedAt, false)
+    }
+  }
+
+  /** Repeats the check for as long as Docker would with `start_interval`. */
+  async #passes(run: CheckedRun): Promise<boolean> {
+    const { timers } = this.#with
+    const config = (await this.#inspectStarting(run))?.Config ?? {}
+    const { Healthcheck, Shell } = config as { Healthcheck?: ImageCheck; Shell?: string[] }
+    const [kind, ...words] = Healthcheck?.Test ?? []
+    if (Healthcheck?.StartInterval || (kind !== 'CMD' && kind !== 'CMD-SHELL')) return false
+    const command = kind === 'CMD' ? words : [...(Shell ?? ['/bin/sh', '-c']), ...words]
+    const untilMs = timers.now() + Math.max(run.intervalMs, (Healthcheck?.StartPeriod ?? 0) / 1e6)
+    for (;;) {
+      await this.#pause(PAUSE_MS.nextCheck)
+      if (timers.now() >= untilMs || (await this.#inspectStarting(run)) === null) return false
+      // The engine may refuse a command during the pause of a snapshot.
+      const result = await this.#check(run, command).catch((error) =>
+        refusalIn(error) === null ? Promise.reject(error) : 'failed',
+      )
+      // The API cannot kill a check that hangs, so no further one may follow it.
+      if (result !== 'failed') return result === 'passed'
+    }
+  }
+
+  /** As in Docker's own check, the command has the user, the environment and the folder of the container. */
+  async #check({ id, timeoutMs }: CheckedRun, Cmd: string[]): Promise<'passed' | 'failed' | 'timed-out'> {
+    const { engine, timers } = this.#with
+    const signal = this.#lifetime
+    const exec = await engine.use(signal, (docker, abortSignal) =>
+      docker.getContainer(id).exec({ Cmd, abortSignal }),
     )
-    return false
+    const untilMs = timers.now() + timeoutMs
+    const output = await engine.use(signal, (_, abortSignal) => exec.start({ Detach: true, abortSignal }))
+    output.resume()
+    for (; ; await this.#pause(PAUSE_MS.result)) {
+      const { Running, ExitCode } = await engine.use(signal, (_, abortSignal) =>
+        exec.inspect({ abortSignal }),
+      )
+      const isLate = timers.now() > untilMs
+      if (!Running && ExitCode !== null) return ExitCode === 0 && !isLate ? 'passed' : 'failed'
+      if (isLate) return 'timed-out'
+    }
   }
 
-  async #passes({ id, check }: ProjectContainer, signal: AbortSignal): Promise<boolean> {
-    const { engine, timers: clock } = this.#with
-    const untilMs = clock.now() + (check?.intervalMs ?? 0)
-    const { Config } = await engine.use(signal, (docker, abortSignal) =>
+  /** Inspects the container; null once this run has ended or Docker has decided about its health. */
+  async #inspectStarting({ id, startedAt }: CheckedRun) {
+    const inspection = await this.#with.engine.use(this.#lifetime, (docker, abortSignal) =>
       docker.getContainer(id).inspect({ abortSignal }),
     )
-    const { Healthcheck, Shell } = Config as { Healthcheck?: ImageCheck; Shell?: string[] }
-    if (Healthcheck?.StartInterval) return false
-    const [kind, ...words] = Healthcheck?.Test ?? []
-    const Cmd = kind === 'CMD' ? words : [...(Shell ?? ['/bin/sh', '-c']), ...words]
-    for (;;) {
-      await wait({ clock, signal }, PAUSE_MS.nextCheck)
-      if (clock.now() >= untilMs) return false
-      const exec = await engine.use(signal, (docker, abortSignal) =>
-        docker.getContainer(id).exec({ Cmd, abortSignal }),
-      )
-      const output = await engine.use(signal, (_, abortSignal) => exec.start({ Detach: true, abortSignal }))
-      output.resume()
-      while (clock.now() < untilMs) {
-        const { Running, ExitCode } = await engine.use(signal, (_, abortSignal) =>
-          exec.inspect({ abortSignal }),
-        )
-        if (!Running && ExitCode === 0) return true
-        if (!Running && ExitCode !== null) break
-        await wait({ clock, signal }, PAUSE_MS.result)
-      }
-    }
+    const { Running, StartedAt, Health } = inspection.State
+    return Running && StartedAt === startedAt && Health?.Status === 'starting' ? inspection : null
+  }
+
+  #pause(ms: number): Promise<void> {
+    return wait({ clock: this.#with.timers, signal: this.#lifetime }, ms)
   }
 }

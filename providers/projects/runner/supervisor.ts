@@ -9,7 +9,6 @@ import { waitingText } from '../schedule/dependencies.ts'
 import type { ProjectContainer } from './containers.ts'
 import type { CopyContext } from './copy-context.ts'
 import { endOf, restartPauseMs, restarts, troubleOf } from './decisions.ts'
-import { EarlyChecks } from './early-checks.ts'
 import { isTransient, NoData } from './errors.ts'
 import type { TrackedContainer } from './saved-state.ts'
 
@@ -75,7 +74,6 @@ export class Supervisor {
   /** Keeps the loop from running during `restart`, where it would mistake the stops for crashes. */
   readonly #turns = new SerialQueue()
   readonly #histories = new Map<string, History>()
-  readonly #earlyChecks: EarlyChecks
   /** The versions that this step has prepared for a start. */
   readonly #prepared = new Set<number | null>()
   /** The cached list of containers; null when the engine must be asked again. */
@@ -87,7 +85,6 @@ export class Supervisor {
     this.#context = context
     this.#listeners = listeners
     const { timers } = context.with
-    this.#earlyChecks = new EarlyChecks(context.with, () => this.#loop.wake())
     this.#loop = new Loop(
       { retryMs: LOOK_MS.troubled },
       {
@@ -301,7 +298,7 @@ export class Supervisor {
       history.attempts === 0 ? context.unmetDependencyOf(container.service, tracked.version) : undefined
     const isBlocked =
       waitedMs < context.project.healthyWithinMs &&
-      (unmet !== undefined || !this.#hasDependencies(tracked, kept, signal))
+      (unmet !== undefined || !this.#hasDependencies(tracked, kept))
     if (isBlocked && unmet !== undefined) history.refusal = { state: 'working', text: waitingText(unmet) }
     if (isBlocked || timers.now() < history.notBeforeMs) return
     try {
@@ -368,15 +365,16 @@ export class Supervisor {
       .catch((err) => context.with.log.debug({ err }, 'cannot write secrets'))
   }
 
-  #hasDependencies(
-    { after }: TrackedContainer,
-    kept: readonly ProjectContainer[],
-    signal: AbortSignal,
-  ): boolean {
+  #hasDependencies({ after }: TrackedContainer, kept: readonly ProjectContainer[]): boolean {
+    const { earlyChecks } = this.#context
+    const isHealthy = (container: ProjectContainer): boolean => {
+      earlyChecks.begin(container)
+      return (earlyChecks.apply(container).health?.status ?? 'healthy') === 'healthy'
+    }
     return after.every(({ service, mustBeReady }) =>
       kept
         .filter((other) => other.service === service && !this.#context.tracked(other)?.isFinished)
-        .every((other) => other.isUp && (!mustBeReady || this.#earlyChecks.isHealthy(other, signal))),
+        .every((other) => other.isUp && (!mustBeReady || isHealthy(other))),
     )
   }
 

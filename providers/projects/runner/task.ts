@@ -208,8 +208,9 @@ async function run(
     prepared.get(beside?.version ?? 0),
   ]).catch((error) => giveUp(context, error, false, signal))
   if (first === undefined) return
-  // After a move there is no lease to wait for, so one check of the data is enough.
-  const moved = context.hasMovedIn ? await open(first) : undefined
+  // After a move or a conversion there is no lease to wait for, so one check of the data is enough.
+  const isConverted = context.project.move?.kind === 'adoption' && !context.isGuarded
+  const moved = context.hasMovedIn || isConverted ? await open(first) : undefined
   await createContainersAhead(context, first.plan, signal, moved?.places)
   if (context.isGuarded && !saved.now.isLeaseWaived) await awaitLease(context, attempt)
   else if (isPooled(context.project)) await unfence(context, attempt)
@@ -223,14 +224,18 @@ async function run(
       ? new (await import('./update/edits.ts')).FolderEdits(context, main.plan.version, main.places)
       : undefined
   const update = new CopyUpdate(context, { main, beside: other, edits, isRepair, tell, onChange })
-  await update.run(signal).catch(async (error) => {
-    const { fence } = context.with
-    // Without the lease, the guard may have killed the container, so the error does not count against the version.
-    if (context.isLeaseRequired && fence.standing(context.name) !== 'may-run')
-      throw new NotYet(fence.note(context.name))
-    if (isPermanent(error, signal)) await edits?.undo(signal)
-    return giveUp(context, error, update.hasSwitched, signal)
-  })
+  const shown = context.with.data.showNames(context.project, main.plan.version, main.places, signal)
+  await update
+    .run(signal)
+    .finally(() => shown)
+    .catch(async (error) => {
+      const { fence } = context.with
+      // Without the lease, the guard may have killed the container, so the error does not count against the version.
+      if (context.isLeaseRequired && fence.standing(context.name) !== 'may-run')
+        throw new NotYet(fence.note(context.name))
+      if (isPermanent(error, signal)) await edits?.undo(signal)
+      return giveUp(context, error, update.hasSwitched, signal)
+    })
   await edits?.replicate(signal)
   // Compose itself creates a volume that has a driver.
   if (main.data.some(({ key, scope }) => scope === 'local' && !(key in main.places)))

@@ -4,6 +4,7 @@ import { MEMORY } from './memory.ts'
 import { MOVE } from './move.ts'
 import { PLAN } from './plan.ts'
 import { FIRST_DEPLOY, TEN_COPIES, UPDATE } from './rollouts.ts'
+import { SWITCH } from './switch.ts'
 
 /** For the command line, where it stands among the rows. */
 export const SPEED = { name: 'speed', what: 'all groups that begin with speed-' }
@@ -21,4 +22,9 @@ export const SPEED_GROUPS: readonly Group[] = [
     scenes: [MEMORY],
   },
   { name: 'speed-move', what: 'the downtime of Gitea in a move without a standby', scenes: MOVE },
+  {
+    name: 'speed-switch',
+    what: 'the downtime of Gitea for --standby and switchovers, beside plain Compose',
+    scenes: [SWITCH],
+  },
 ]

@@ -321,3 +321,19 @@ t.test('a caller can cut the wait after a start short', async (t) => {
   await pass(0)
   t.same(names(), ['a'])
 })
+
+t.test('an early pass makes one run of a starting container healthy, until it is withdrawn', async (t) => {
+  const { engine, pass, watcher } = await watching(t)
+  engine.put({ id: 'a', health: 'starting' })
+  await pass(300)
+  const run = watcher.containers.get('a')?.startedAt ?? ''
+  const healthAfter = async (startedAt: string, hasPassed: boolean) => {
+    watcher.setEarlyPass('a', startedAt, hasPassed)
+    await pass(0)
+    return watcher.containers.get('a')?.health?.status
+  }
+  t.equal(await healthAfter('earlier', true), 'starting')
+  t.equal(await healthAfter(run, true), 'healthy')
+  t.equal(await healthAfter('earlier', false), 'healthy')
+  t.equal(await healthAfter(run, false), 'starting')
+})

@@ -67,6 +67,11 @@ export async function poolNameScenario(t: Test, site: PoolSite): Promise<void> {
     keeper.take(project)
     const opened = await open()
     await keeper.pool.alone(signal, () => {})
+    if (kind === 'adoption') {
+      t.equal(keeper.shownEpoch, null, 'the start does not wait for the names')
+      await t.rejects(sh(folder, 'cat inbox/word'), 'but no name leads to the stale data any more')
+    }
+    await data.showNames(project, project.versions[0], opened, signal)
     return opened
   }
 

@@ -339,7 +339,7 @@ export class Bench {
         { node: 'n1', log, dataDir, storage, marks: new DataMarks(storage, dataDir) },
         () => ({
           open: (opening) => this.openPool(opening),
-          keeperOf: () => ({ pool: { files: { cgroupParent: () => null } } }),
+          keeperOf: () => ({ pool: { files: { cgroupParent: () => null } }, showNames: async () => {} }),
         }),
       ),
       traffic: {
@@ -349,6 +349,7 @@ export class Bench {
         applied: (ids) => step('applied', ids),
         problemOf: () => null,
         started: () => {},
+        setEarlyPass: () => {},
         onChange: () => () => {},
       },
       fence: {
@@ -359,7 +360,7 @@ export class Bench {
         note: () => 'n2 holds the lease',
         graceSeconds: 1,
         expectClaim: () => {},
-        labels: (name) => ({ 'test.guarded': name }),
+        labels: (name, isOptional) => ({ [isOptional ? 'test.optional' : 'test.guarded']: name }),
         release: () => void this.steps.push('release'),
         onChange: (listener) => this.#fenceListeners.add(listener),
       },

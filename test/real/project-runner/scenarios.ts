@@ -10,7 +10,7 @@ import { jobs } from './jobs.ts'
 import { adoption, files, guarded, keeping, leaving, plainAgain } from './life.ts'
 import { cause, neighbours, particular, stopped, stoppedEarly } from './like-compose.ts'
 import { networks } from './networks.ts'
-import { standby, unprepared } from './standby.ts'
+import { converted, standby, unprepared } from './standby.ts'
 import {
   beside,
   dependencies,
@@ -37,6 +37,7 @@ const SCENARIOS = {
   guarded,
   standby,
   unprepared,
+  converted,
   fitness,
   leaving,
   adoption,

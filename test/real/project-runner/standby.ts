@@ -102,3 +102,34 @@ export async function unprepared(t: Test, bench: Bench, engine: RealEngine): Pro
   await standBy({ web }, { networks: { default: { internal: true } } })
   t.same(await bench.running(), ['web plain'], 'containers of plain Compose are left alone')
 }
+
+/** A conversion on an engine without `start_interval`, with checks that Docker itself would first run after an hour. */
+export async function converted(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
+  const networks = async () =>
+    (await engine.ask('GET /networks')).filter(({ Name }) => Name === 'converted_default').map(({ Id }) => Id)
+  const before = await bench.add(file({ web: server(1) }))
+  await bench.run(before)
+  const existing = await networks()
+  const move = { kind: 'adoption', from: 'n1', to: 'n1' }
+  await bench.change({ current: before, standby: { epochs: [] }, move: { ...move, step: 'stopping' } })
+  await bench.run(null, { prepare: [before] })
+  t.equal(bench.steps[0], 'stop web 1', 'the host does not wait for Traefik')
+  t.same(await networks(), existing, 'the network stays')
+
+  const checked = (test: string) => ({ healthcheck: { test, interval: '1h' } })
+  const db = server(2, checked('echo >>/tmp/checks; test "$$MARK" = 2 -a -f /tmp/ready'))
+  const web = server(2, { ...checked('true'), depends_on: { db: { condition: 'service_healthy' } } })
+  const current = await bench.add(file({ db, web }))
+  await bench.change({
+    current,
+    standby: { epochs: [{ number: 1, base: 'copied' }] },
+    move: { ...move, step: 'starting' },
+  })
+  await bench.assign(current)
+  await bench.reported(({ awaited }) => awaited?.includes('db') === true)
+  await bench.shell('db', 'until test -f /tmp/checks; do sleep 1; done')
+  t.same(await bench.running(), ['db 2'], 'a failing check starts no dependent')
+  await bench.shell('db', 'echo >/tmp/ready')
+  t.has(await bench.reported(({ state }) => state !== 'working'), { state: 'ready' })
+  t.same(await bench.running(), ['db 2', 'web 2'])
+}

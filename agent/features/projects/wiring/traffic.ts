@@ -31,6 +31,7 @@ export function createTraffic({ views, catalog, clock }: Pick<Host, 'views' | 'c
       while (clock.now() < latestMs && drained.some(isBusy)) await wait({ clock, signal }, LOOK_MS)
     },
     started: (id) => source.inspectNow(id),
+    setEarlyPass: (id, startedAt, hasPassed) => source.setEarlyPass(id, startedAt, hasPassed),
     onChange: (listener) => source.onChange(listener),
     problemOf: (id) => {
       const fate = fateOf(id)

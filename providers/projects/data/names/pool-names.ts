@@ -8,7 +8,7 @@ import type { DataPlace } from '../../model/project.ts'
 import type { ProjectShape } from '../../model/version.ts'
 import type { ProjectMarks } from '../marks.ts'
 import { type DataLocations, groupsOf, holds, volumeLabels } from '../places.ts'
-import { settle } from '../settle.ts'
+import { settle, updateMarks } from '../settle.ts'
 import { placesIn, readIndex } from '../standby/layout.ts'
 import type { ProjectPool } from '../standby/project-pool.ts'
 import { POOL_LABEL } from '../storage.ts'
@@ -37,8 +37,13 @@ export async function withVolumeNames(
   signal: AbortSignal,
 ): Promise<DataLocations> {
   const { pool, project, shape } = data
-  const { storage, dataDir } = pool.host
+  const { storage, marks, dataDir } = pool.host
   if (!(await isNamed(data, signal))) return places
+  // This sets the originals of a conversion aside, which frees their names. After a failure the mover tries again.
+  if (project.move?.kind === 'adoption')
+    await marks
+      .alone(project.name, () => updateMarks(pool.host, project, signal))
+      .catch(() => signal.throwIfAborted())
   const index = await readIndex(pool, 'live', signal)
   const named = { ...places }
   let isShown = false

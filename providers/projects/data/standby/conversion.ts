@@ -60,7 +60,12 @@ export function conversionIntoPool(attempt: PoolMoveAttempt): MoveSteps {
     return Object.fromEntries(copies.map(({ key, place }) => [key, place]))
   }
   return {
-    check: () => pass(false).then(() => progressOf('checked', 'most of the data are in the pool')),
+    async check() {
+      await pass(false)
+      // The sync after the stop then has little left to write.
+      await syncDisks(signal)
+      return progressOf('checked', 'most of the data are in the pool')
+    },
     async copy() {
       const places = await pass(true)
       const snapshot = await pool.alone(signal, () => pool.present(project, 0, signal))

@@ -27,6 +27,7 @@ import type { Project } from '../../model/project.ts'
 import { isRemoved, versionOf } from '../../model/record.ts'
 import { LAG_MS, type PoolReport, ROUND_MS } from '../../model/standby.ts'
 import { showPool } from '../names/pool-names.ts'
+import { showsNamesAtStart } from '../names/timing.ts'
 import { Cycles } from './cycles.ts'
 import type { HolderSockets } from './holder-sockets.ts'
 import type { ProjectPool } from './project-pool.ts'
@@ -100,6 +101,13 @@ export class PoolKeeper {
     this.receiver.isFenced = true
   }
 
+  /** Makes the user's names lead to the active subvolume now, unless its epoch has ended. @throws PoolError, DockerError */
+  showNames(project: PooledProject, signal: AbortSignal): Promise<void> {
+    return this.pool.alone(signal, async () => {
+      if (epochOf(this.#project) <= epochOf(project)) await this.#showNames(project, signal)
+    })
+  }
+
   get project(): Project {
     return this.#project
   }
@@ -113,6 +121,7 @@ export class PoolKeeper {
         replicasOf(each).includes(this.pool.host.node),
         isRemoved(each),
         each.current === null,
+        awaitsConversion(each, this.pool.host.node),
       ].join()
     const isNew = partIn(project) !== partIn(this.#project)
     const hasOtherNames = namesStateOf(project) !== namesStateOf(this.#project)
@@ -190,6 +199,7 @@ export class PoolKeeper {
         isPooled(project) &&
         replicasOf(project).includes(host.node) &&
         project.current !== null &&
+        !awaitsConversion(project, host.node) &&
         !isRemoved(project)
       ) {
         await this.receiver.pull(project, false, signal)
@@ -244,7 +254,7 @@ export class PoolKeeper {
   async #hold(project: PooledProject, signal: AbortSignal): Promise<void> {
     const { pool } = this
     await pool.activate(project, signal)
-    await this.#showNames(project, signal)
+    if (!showsNamesAtStart(project)) await this.#showNames(project, signal)
     const { uptimeMs, wallMs } = pool.host.now()
     const isDue =
       Math.min(uptimeMs - this.#historyAtMs, Math.abs(wallMs - (pool.snapshots.at(-1)?.atMs ?? 0))) >=
@@ -290,6 +300,11 @@ export class PoolKeeper {
     if (isNews) this.#problem = { text, atMs }
     this.#with.onChange()
   }
+}
+
+/** The first copy reads all data, and would slow down the start that ends the downtime of a conversion. */
+function awaitsConversion({ move }: Project, node: string): boolean {
+  return move?.kind === 'adoption' && move.to !== node
 }
 
 /** Returns a text that changes whenever the user's names may have to lead to other data. */

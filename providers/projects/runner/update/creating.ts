@@ -56,16 +56,11 @@ async function runCompose(
 }
 
 /**
- * Returns the service, with early health checks if its data come from a snapshot or a move. On empty data, an early check could pass against
+ * Tells whether a service gets early health checks. It does if its data come from a snapshot or a move. On empty data, an early check could pass against
  * the temporary server with which a database image initialises itself. A service with HTTP routes has no such server, so in a project with a
  * standby it always gets early checks. They make up for the time that the lease and the order of starts cost after a restart of Docker.
  */
-async function withEarlyChecks(
-  context: CopyContext,
-  service: ServicePlan,
-  signal: AbortSignal,
-): Promise<ServicePlan> {
-  const { engine, hasStartInterval } = context.with
+export function isCheckedEarly(context: CopyContext, service: ServicePlan): boolean {
   const isMoved =
     context.hasMovedIn &&
     service.data.every(({ key }) => context.project.homes.some(({ places }) => key in places))
@@ -73,7 +68,17 @@ async function withEarlyChecks(
   const isVisited =
     isPooled(context.project) &&
     Object.keys(service.definition.labels ?? {}).some((label) => label.startsWith('traefik.http.'))
-  if (!(hasData || isVisited) || !hasStartInterval()) return service
+  return hasData || isVisited
+}
+
+/** Returns the service with a `start_interval` if it gets early checks, and the engine can run them. */
+async function withEarlyChecks(
+  context: CopyContext,
+  service: ServicePlan,
+  signal: AbortSignal,
+): Promise<ServicePlan> {
+  const { engine, hasStartInterval } = context.with
+  if (!isCheckedEarly(context, service) || !hasStartInterval()) return service
   const { Config } = await engine.use(signal, (client, abortSignal) =>
     client.getImage(service.definition.image ?? '').inspect({ abortSignal } as object),
   )

@@ -12,6 +12,7 @@ import type { CopyContext } from '../copy-context.ts'
 import { isInTrouble, restartPauseMs, troubleOf, verdictOn } from '../decisions.ts'
 import { FAILED_LOG } from '../folders.ts'
 import type { ServicePlan } from '../plan/plan.ts'
+import { isCheckedEarly } from './creating.ts'
 import { FOLLOWER_STEADY_MS } from './steady-time.ts'
 
 /** The circumstances of a container's first run. */
@@ -79,6 +80,8 @@ async function awaitVerdict(
   for (let attempts = 0; ; ) {
     const container = await context.containers.inspect(id, signal)
     if (container === null) throw serviceFailure(service.name, 'was removed while it started')
+    if (!context.with.hasStartInterval() && isCheckedEarly(context, service))
+      context.earlyChecks.begin(container)
     const nowMs = timers.now()
     const problem = traffic.problemOf(id)
     const verdict = verdictOn(container, service, {

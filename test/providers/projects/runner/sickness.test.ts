@@ -6,7 +6,6 @@ import { sickHolder } from '../../../../agent/features/projects/findings/rules/s
 import { DockerError } from '../../../../providers/docker/errors.ts'
 import { OPTIONAL_LEASE_LABEL } from '../../../../providers/guard/files.ts'
 import { CopyContext } from '../../../../providers/projects/runner/copy-context.ts'
-import { EarlyChecks } from '../../../../providers/projects/runner/early-checks.ts'
 import { EngineWork } from '../../../../providers/projects/runner/sickness/engine-work.ts'
 import { SicknessWatch } from '../../../../providers/projects/runner/sickness/watch.ts'
 import { nextStage } from '../../../../providers/projects/schedule/letting-go.ts'
@@ -242,35 +241,3 @@ t.test('Docker is busy while it computes, waits for a processor, or is half inst
   status = 'unpacked'
   t.ok(await work.isBusy(20_000))
 })
-
-t.test(
-  "after a restart, a dependency counts as healthy once its check passes, before Docker's first interval",
-  async (t) => {
-    const timers = new FakeTimers()
-    const commands: string[][] = []
-    const result = { Running: false, ExitCode: 1 }
-    const docked = {
-      inspect: async () => ({ Config: { Healthcheck: { Test: ['CMD-SHELL', 'pg_isready'] } } }),
-      exec: async ({ Cmd }) =>
-        commands.push(Cmd) && { start: async () => ({ resume() {} }), inspect: async () => result },
-    }
-    const checks = new EarlyChecks(
-      { timers, engine: { use: (_, call) => call({ getContainer: () => docked }) } },
-      () => {},
-    )
-    const isHealthy = (startedAt: string) =>
-      checks.isHealthy(
-        { name: 'db', startedAt, health: { status: 'starting' }, check: { intervalMs: 10_000 } },
-        signal,
-      )
-    isHealthy('first')
-    await advance(timers, 3)
-    t.same([isHealthy('first'), commands[0]], [false, ['/bin/sh', '-c', 'pg_isready']])
-    result.ExitCode = 0
-    await advance(timers, 1)
-    t.same([isHealthy('first'), isHealthy('second')], [true, false])
-    result.ExitCode = 1
-    await advance(timers, 11)
-    t.same(timers.pending(), [], 'after one interval only Docker checks')
-  },
-)

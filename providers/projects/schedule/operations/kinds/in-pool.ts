@@ -4,7 +4,7 @@ import { withSharingNoted } from '../../../data/account/sharing.ts'
 import type { PoolOperationKind } from '../../../model/operation.ts'
 import { isPooled, withStandby } from '../../../model/pooled.ts'
 import { hasWritesOf, snapshotsIn } from '../../../model/snapshots.ts'
-import { isShuttingDown } from '../../cluster.ts'
+import { currentReport, isShuttingDown } from '../../cluster.ts'
 import { verdictOnTarget } from '../../fitness.ts'
 import { poolReportOf, shutdownMarkOf } from '../../standby/choosing.ts'
 import { whyUnreadable } from '../../unreadable.ts'
@@ -12,6 +12,9 @@ import { awaitsReturn } from '../../way-back.ts'
 import type { Abort, Operation, Rules, Undo } from '../rules.ts'
 import { areUp, assignmentOn, bothHosts, reportOn, withTarget } from '../steps.ts'
 import { switched, withPoolMoveAborted } from './pool-switch.ts'
+
+/** How long a conversion waits for the standby's images. Meanwhile the changes grow that it must copy during the stop. */
+const IMAGES_WAIT_MS = 60_000
 
 const IN_POOL: Rules = {
   hosts: bothHosts,
@@ -51,7 +54,19 @@ const IN_POOL: Rules = {
 }
 
 /** Until the data are in the pool, no standby could take over, so a conversion into the pool waits for its host. */
-const CONVERSION: Rules = { ...IN_POOL, isPatient: ({ project }) => !isPooled(project) }
+const CONVERSION: Rules = {
+  ...IN_POOL,
+  isPatient: ({ project }) => !isPooled(project),
+  mayStop: (operation) => IN_POOL.mayStop?.(operation) === true && !awaitsImages(operation),
+}
+
+/** The holder may be sending its images to the new standby, which would prolong the downtime. */
+function awaitsImages({ project, move, cluster }: Operation): boolean {
+  const spare = assignmentOn(project, project.standby?.node ?? '')
+  if (move.kind !== 'adoption' || spare === undefined || !areUp([spare.node], cluster)) return false
+  const { state = 'working' } = currentReport(project, spare, cluster) ?? {}
+  return state === 'working' && cluster.lasted(`images ${move.id}`) < IMAGES_WAIT_MS
+}
 
 /** A switchover returns by another switchover. The host that has failed then no longer counts as able to take over. */
 const SWITCHOVER: Rules = {

@@ -122,3 +122,11 @@ t.test('a cordon waits for the pause after a failed move only while that failure
     t.equal(model.pass(20).running, `${holder}:1`)
   }
 })
+
+t.test('a conversion stops the project once the standby has the images, or after a minute', async (t) => {
+  const model = new StandbyModel().deploy('good').pass(10)
+  model.host('n2').work = () => {}
+  model.deploy('good', { isWanted: true })
+  t.same([model.pass(50).record.move?.step, model.running], ['preparing', 'n1:1'])
+  t.same([model.pass(30).record.move, model.status?.epoch], [null, 1])
+})
