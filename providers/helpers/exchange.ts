@@ -8,6 +8,8 @@ import { HelperError } from './errors.ts'
 import { type HelperRequest, SOCKET_NAME } from './protocol.ts'
 
 const STALL_MS = 30_000
+/** A socket can have only one reader in its life. */
+const framings = new WeakMap<Socket, FramedSocket>()
 
 /** Connects to the helper's socket in this folder; returns null if nothing listens there. */
 export async function connectHelper(folder: string): Promise<Socket | null> {
@@ -23,7 +25,8 @@ export async function connectHelper(folder: string): Promise<Socket | null> {
 }
 
 /**
- * Makes one call to the helper and closes the socket. Yields the output of the call, and returns its result.
+ * Makes one call to the helper and closes the socket, unless `keepsSocket` is set and the call succeeds.
+ * Yields the output of the call, and returns its result.
  * @throws HelperError; what `input` throws; the reason of the signal
  */
 export async function* exchange(
@@ -32,13 +35,18 @@ export async function* exchange(
   signal: AbortSignal,
   input?: AsyncIterable<Buffer>,
 ): AsyncGenerator<Buffer, unknown> {
-  const framed = new FramedSocket(
+  const framed = framings.getOrInsertComputed(
     socket,
-    STALL_MS,
-    ({ code, message }) => new HelperError(String(code), String(message)),
+    () =>
+      new FramedSocket(
+        socket,
+        STALL_MS,
+        ({ code, message }) => new HelperError(String(code), String(message)),
+      ),
   )
   const inputFailure = new AbortController()
-  const ended = AbortSignal.any([signal, inputFailure.signal])
+  const ended = input === undefined ? signal : AbortSignal.any([signal, inputFailure.signal])
+  let isKept = false
   const close = (): void => void socket.destroy()
   ended.addEventListener('abort', close)
   try {
@@ -48,6 +56,7 @@ export async function* exchange(
     const answer = framed.read()
     for (;;) {
       const next = await answer.next()
+      isKept = next.done === true && request.keepsSocket === true
       if (next.done) return fieldsOf(next.value).result
       // A slow reader is not the helper's fault.
       socket.setTimeout(0)
@@ -62,7 +71,7 @@ export async function* exchange(
     })
   } finally {
     ended.removeEventListener('abort', close)
-    close()
+    if (!isKept) close()
   }
 }
 

@@ -1,6 +1,6 @@
 /*
- * How the agent calls a helper. The helper listens on a Unix socket, in a folder that only the agent can enter. Each connection carries
- * one call in the frames of `runtime/framed-socket.ts`: a request, data in both directions, and then a result or an error.
+ * How the agent calls a helper. The helper listens on a Unix socket, in a folder that only the agent can enter. A connection carries
+ * a call in the frames of `runtime/framed-socket.ts`: a request, data in both directions, and then a result or an error.
  * An agent calls only helpers of its own release, so the protocol has no version.
  */
 
@@ -12,6 +12,8 @@ export const HEARTBEAT_MS = 2000
 export interface HelperRequest {
   readonly method: string
   readonly args: readonly unknown[]
+  /** Another call may follow on this connection after a result. The method must have read all its input by then. */
+  readonly keepsSocket?: boolean
 }
 
 /** The first parameter of each method that the agent can call. */

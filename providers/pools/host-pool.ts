@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import type Docker from 'dockerode'
 import { ByteReader } from '../../runtime/byte-reader.ts'
 import { abortable } from '../../runtime/wait.ts'
 import type { DockerEngine } from '../docker/engine/docker-engine.ts'
@@ -9,17 +10,20 @@ import { DISCARDED, PoolError } from './errors.ts'
 import type { StoredPool } from './helper/stored-pool.ts'
 import type { CopyOrder, Pool, PoolContents, PoolSpace, SnapshotOrder } from './pool.ts'
 import type { PoolHelper } from './pool-helper.ts'
-import { checkedName, MOUNT_NAME, POOL_NAME, sliceOf } from './protocol.ts'
+import { checkedName, type FreezeTarget, MOUNT_NAME, POOL_NAME, sliceOf } from './protocol.ts'
 
 const SNAPSHOT_TRIES = 3
+
+type Containers = readonly Docker.ContainerInspectInfo[]
 
 /** The agent's side of a pool. `StoredPool` is the helper's side. */
 export class HostPool implements Pool {
   readonly #name: string
   readonly #helper: PoolHelper
   readonly #engine: Pick<DockerEngine, 'use'>
-  /** The ids of the containers that the engine has named for the last snapshot. */
-  #lastIds: readonly string[] = []
+  /** What the engine has said for the last snapshot. With a token, the helper can tell whether that still holds. */
+  #last: { readonly label: string; readonly containers: Containers; readonly token: string | null } | null =
+    null
 
   constructor(name: string, helper: PoolHelper, engine: Pick<DockerEngine, 'use'>) {
     this.#name = checkedName(name, POOL_NAME)
@@ -58,26 +62,25 @@ export class HostPool implements Pool {
     return CgroupDriver === 'systemd' ? sliceOf(this.#name) : null
   }
 
-  async snapshot(
-    { epoch, name, label, unlessSameAs, withoutEngine }: SnapshotOrder,
-    signal: AbortSignal,
-  ): Promise<number | null> {
+  async snapshot(order: SnapshotOrder, signal: AbortSignal): Promise<number | null> {
+    const { epoch, name, label, unlessSameAs, withoutEngine, round = null } = order
     let pauseMs = 0
     for (let tries = 0; tries < SNAPSHOT_TRIES; tries++) {
-      const state = await this.#ask('prepareSnapshot', [epoch, name, unlessSameAs], signal)
+      const state = await this.#ask('prepareSnapshot', [epoch, name, unlessSameAs, round], signal)
       if (state !== 'changed') return state === 'exists' ? 0 : null
       if (withoutEngine !== undefined)
         return this.#ask(
           'snapshotWithoutEngine',
-          [epoch, name, [...new Set([...withoutEngine, ...this.#lastIds])]],
+          [
+            epoch,
+            name,
+            [...new Set([...withoutEngine, ...(this.#last?.containers ?? []).map(({ Id }) => Id)])],
+          ],
           signal,
         )
-      const before = await containersOf(this.#engine, this.path, label, signal)
-      this.#lastIds = before.map(({ Id }) => Id)
-      const targets = before
-        .filter(({ State }) => State.Pid > 0 && !State.Paused)
-        .map(({ Id, State }) => ({ id: Id, pid: State.Pid }))
-      pauseMs += await this.#ask('draftSnapshot', [epoch, name, targets], signal)
+      const { before, ...draft } = await this.#draft(order, signal)
+      pauseMs += draft.pauseMs
+      if (draft.isConfirmed) return pauseMs
       const after = await containersOf(this.#engine, this.path, label, signal)
       const wereAllStill = after.every(({ Id, State }) => {
         const earlier = before.find((container) => container.Id === Id)?.State
@@ -113,8 +116,8 @@ export class HostPool implements Pool {
     await resultOf(this.#call('receive', [name, parent], signal, stream))
   }
 
-  maintain(signal: AbortSignal): Promise<PoolSpace> {
-    return this.#ask('maintain', [], signal)
+  maintain(signal: AbortSignal, staysReady = false): Promise<PoolSpace> {
+    return this.#ask('maintain', [staysReady], signal)
   }
 
   existing(paths: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
@@ -144,6 +147,25 @@ export class HostPool implements Pool {
     }
   }
 
+  async #draft(
+    { epoch, name, label, round }: SnapshotOrder,
+    signal: AbortSignal,
+  ): Promise<{ before: Containers; pauseMs: number; isConfirmed: boolean }> {
+    const last = this.#last
+    if (round !== undefined && last?.label === label && last.token !== null) {
+      const known = { token: last.token, targets: targetsIn(last.containers) }
+      const draft = await this.#ask('snapshotOfKnown', [epoch, name, known], signal)
+      if (draft !== null) return { ...draft, before: last.containers }
+    }
+    const token = round === 'awaited' ? await this.#ask('startsToken', [], signal) : null
+    const containers = await containersOf(this.#engine, this.path, label, signal)
+    // These could begin to write without a new control group.
+    const isUnsettled = containers.some(({ State }) => State.Paused || State.Restarting)
+    this.#last = { label, containers, token: isUnsettled ? null : token }
+    const pauseMs = await this.#ask('draftSnapshot', [epoch, name, targetsIn(containers)], signal)
+    return { before: containers, pauseMs, isConfirmed: false }
+  }
+
   #call<Method extends keyof StoredPool>(
     method: Method,
     args: HelperArguments<StoredPool[Method]>,
@@ -160,4 +182,10 @@ export class HostPool implements Pool {
   ): Promise<HelperResult<StoredPool[Method]>> {
     return resultOf(this.#call(method, args, signal)) as Promise<HelperResult<StoredPool[Method]>>
   }
+}
+
+function targetsIn(containers: Containers): FreezeTarget[] {
+  return containers
+    .filter(({ State }) => State.Pid > 0 && !State.Paused)
+    .map(({ Id, State }) => ({ id: Id, pid: State.Pid }))
 }

@@ -15,12 +15,15 @@
  *
  * A snapshot takes three calls. The helper flushes the pool and tells whether it has changed. It freezes the containers that the
  * agent names, creates the snapshot and thaws them. The agent confirms the snapshot if no other container has started meanwhile.
+ * `RoundKind` describes the two shortcuts.
  *
  * The engine restarts the helper, which then mounts all pools and grows them, also while the agent is down. The agent replaces the
  * helper after an upgrade, and removes it from a host without pools.
  */
 
 import { readdir } from 'node:fs/promises'
+import { sharedRuns } from '../../runtime/serial-queue.ts'
+import { abortable } from '../../runtime/wait.ts'
 import { refusalIn } from '../docker/engine/refusals.ts'
 import { resultOf } from '../helpers/exchange.ts'
 import type { HostPlace } from '../helpers/mounts.ts'
@@ -37,6 +40,8 @@ import { POOL_NAME } from './protocol.ts'
 export class HostPools implements Pools {
   readonly #helper: PoolHelper
   readonly #engine: HostPoolsCollaborators['engine']
+  /** The agent asks about all pools at the same moment, and one call answers that. */
+  readonly #faults = sharedRuns(() => this.#ask('faults', [], new AbortController().signal))
 
   constructor(options: HostPoolsOptions, collaborators: HostPoolsCollaborators) {
     this.#helper = new PoolHelper(options, collaborators)
@@ -73,8 +78,8 @@ export class HostPools implements Pools {
     if (await this.#mayHavePools()) await this.#ask('delete', [name], signal)
   }
 
-  faultOf(name: string, signal: AbortSignal): Promise<string | null> {
-    return this.#ask('faultOf', [name], signal)
+  async faultOf(name: string, signal: AbortSignal): Promise<string | null> {
+    return new Map(await abortable(this.#faults(), signal)).get(name) ?? null
   }
 
   async beforeStop(work: () => Promise<void>, signal: AbortSignal): Promise<void> {

@@ -41,6 +41,7 @@ export interface HostPoolsCollaborators {
 const START_MS = 20_000
 const RETIRE_EVERY_MS = 30_000
 const STOP_MS = 3000
+const SPARE_SOCKETS_MAX = 4
 const LIST: PoolRequest = { method: 'list', args: [] }
 
 /** Starts the helper container for a call, replaces one that is outdated or hangs, and removes it from a host without pools. */
@@ -52,6 +53,8 @@ export class PoolHelper {
   readonly #changes = new SerialQueue()
   readonly #stopping = new AbortController()
   readonly #patience = new Patience(START_MS)
+  /** The sockets of finished calls. Each closes itself after 30 s without a byte. */
+  #spare: Socket[] = []
   #program: HelperProgram | null = null
   /** The folder of pools for which the right helper is known to run. */
   #servedRoot: string | null = null
@@ -86,7 +89,10 @@ export class PoolHelper {
     ended.throwIfAborted()
     this.#openCalls++
     try {
-      return yield* exchange(await this.#connect(ended), request, ended, input)
+      const socket = await this.#connect(ended)
+      const result = yield* exchange(socket, { ...request, keepsSocket: true }, ended, input)
+      if (this.#spare.push(socket.unref()) > SPARE_SOCKETS_MAX) this.#spare.shift()?.destroy()
+      return result
     } catch (thrown) {
       const error = thrown instanceof HelperError ? asPoolError(thrown) : thrown
       if (error instanceof PoolError && error.code === 'POOL_AWAY') this.#servedRoot = null
@@ -100,10 +106,19 @@ export class PoolHelper {
   async stop(): Promise<void> {
     this.#stopping.abort(new PoolError('POOL_AWAY', 'the agent is shutting down'))
     clearInterval(this.#retirement)
+    this.#closeSpare()
     await this.#retire(AbortSignal.timeout(STOP_MS))
   }
 
+  #closeSpare(): void {
+    for (const socket of this.#spare.splice(0)) socket.destroy()
+  }
+
   async #connect(signal: AbortSignal): Promise<Socket> {
+    if (this.#servedRoot !== this.root) this.#closeSpare()
+    this.#spare = this.#spare.filter(({ readyState }) => readyState === 'open')
+    const spare = this.#spare.pop()
+    if (spare !== undefined) return spare.ref()
     const known = this.#servedRoot === this.root ? await connectHelper(this.#socketFolder) : null
     if (known !== null) return known
     this.#starting ??= this.#changes

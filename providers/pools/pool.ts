@@ -38,7 +38,15 @@ export interface PoolSpace {
   readonly pressure: 'none' | 'tight' | 'full'
   /** The pool has tree nodes of 4 KiB, so any other pool can store its extended attributes and symbolic links. */
   readonly hasSmallNodes?: boolean
+  /** What has been written to the loop file since the helper's start; missing without such a file, and before 0.8.0. */
+  readonly writtenBytes?: number
 }
+
+/**
+ * `regular`: the next round follows soon, and a pool that the kernel shows at rest is not flushed. `awaited`: answers wait for the
+ * snapshot, so a changed pool is not flushed before it, and the engine is asked only if containers have changed.
+ */
+export type RoundKind = 'regular' | 'awaited'
 
 export interface SnapshotOrder {
   readonly epoch: number
@@ -47,6 +55,7 @@ export interface SnapshotOrder {
   readonly label: string
   /** No snapshot is created if the subvolume is certain to be equal to this snapshot, which need not exist. */
   readonly unlessSameAs: string | null
+  readonly round?: RoundKind | undefined
   /** The engine does not answer, so the containers with these ids are frozen, together with those of the last snapshot. */
   readonly withoutEngine?: readonly string[] | undefined
 }
@@ -86,8 +95,11 @@ export interface Pool {
     stream: AsyncIterable<Buffer>,
     signal: AbortSignal,
   ): Promise<void>
-  /** Grows the pool if it needs that, and returns its space. It counts the room of deleted snapshots as soon as btrfs has freed it. */
-  maintain(signal: AbortSignal): Promise<PoolSpace>
+  /**
+   * Grows the pool if it needs that, and returns its space. It counts the room of deleted snapshots as soon as btrfs has freed it.
+   * @param staysReady for the next 30 s, a snapshot need not wait for the start of a thread
+   */
+  maintain(signal: AbortSignal, staysReady?: boolean): Promise<PoolSpace>
   /** Returns those of the paths that exist. These paths and those of the following methods are relative to `path`. */
   existing(paths: readonly string[], signal: AbortSignal): Promise<readonly string[]>
   /** Creates a folder and its parents, unless something exists at that path. */

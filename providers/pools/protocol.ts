@@ -22,6 +22,12 @@ export interface FreezeTarget {
   readonly pid: number
 }
 
+/** The containers to freeze, as the engine has named them. That holds for as long as the helper has this token. */
+export interface KnownContainers {
+  readonly token: string
+  readonly targets: readonly FreezeTarget[]
+}
+
 /** Returns a name that is about to become part of a path. @throws PoolError if it does not match */
 export function checkedName(name: string, pattern: RegExp): string {
   if (pattern.test(name)) return name

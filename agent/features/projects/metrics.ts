@@ -94,7 +94,7 @@ export function setUpPoolMetrics(
     merged: 'sum' | 'maximum',
     read: (pool: PoolStatus) => number | null,
   ): void =>
-    group.readGauges(
+    group[name.endsWith('_total') ? 'readCounters' : 'readGauges'](
       name,
       `${help} With access control the label is empty, and the value is the ${merged}.`,
       ['project'],
@@ -125,6 +125,30 @@ export function setUpPoolMetrics(
     'How long the last snapshot on this host has frozen the containers.',
     'maximum',
     ({ pauseMs }) => pauseMs && pauseMs / 1000,
+  )
+  add(
+    'standby_cycles_total',
+    'Cycles from this holder to the standby for which an answer has waited.',
+    'sum',
+    ({ cycles }) => cycles?.count ?? null,
+  )
+  add(
+    'standby_cycle_seconds_total',
+    'Time of those cycles, from their start to the acknowledgement.',
+    'sum',
+    ({ cycles }) => (cycles ? cycles.durationMs / 1000 : null),
+  )
+  add(
+    'standby_sent_bytes_total',
+    'Compressed bytes of all snapshots that this holder has sent.',
+    'sum',
+    ({ cycles }) => cycles?.sentBytes ?? null,
+  )
+  add(
+    'pool_written_bytes_total',
+    "Bytes written to the pool's loop file on this host. A pool on a btrfs disk has no such file.",
+    'sum',
+    ({ space }) => space?.writtenBytes ?? null,
   )
   add(
     'pool_used_bytes',

@@ -20,20 +20,33 @@ async function serve(socket: Socket, answer: Answer): Promise<void> {
   const framed = new FramedSocket(socket, STALL_MS, () => new Error('the agent has given up'))
   const closed = new AbortController()
   socket.once('close', () => closed.abort())
+  while (await answerOne(socket, framed, closed.signal, answer))
+    if (await framed.reader.hasEnded().catch(() => true)) return
+  // The agent closes first. Otherwise one of its writes could fail before it has read the answer.
+  socket.setTimeout(5 * HEARTBEAT_MS)
+}
+
+/** Answers one call, and tells whether another may follow. */
+async function answerOne(
+  socket: Socket,
+  framed: FramedSocket,
+  signal: AbortSignal,
+  answer: Answer,
+): Promise<boolean> {
   const output = (bytes: Buffer): Promise<void> => framed.write(FRAMES.data, bytes)
   const heartbeat = setInterval(() => {
     if (socket.writableLength === 0) output(Buffer.alloc(0)).catch(() => {})
   }, HEARTBEAT_MS)
   try {
     const request = (await framed.readJson()) as HelperRequest
-    const result = await answer(request, { signal: closed.signal, input: framed.read(), output })
+    const result = await answer(request, { signal, input: framed.read(), output })
     await framed.writeJson(FRAMES.result, { result })
+    return request.keepsSocket === true
   } catch (error) {
     await framed.writeJson(FRAMES.error, { code: codeOf(error), message: messageOf(error) }).catch(() => {})
+    return false
   } finally {
     clearInterval(heartbeat)
-    // The agent closes first. Otherwise one of its writes could fail before it has read the answer.
-    socket.setTimeout(5 * HEARTBEAT_MS)
   }
 }
 

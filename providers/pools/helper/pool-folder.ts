@@ -128,12 +128,14 @@ export class PoolFolder {
     })
   }
 
-  /** btrfs turns read-only when it cannot write, and each round flushes the pool, so this check needs no write of its own. */
-  faultOf(_call: HelperCall, name: string): Promise<string | null> {
-    return access(join(ROOT, checkedName(name, POOL_NAME), MOUNT_NAME), constants.W_OK).then(
-      () => null,
-      ({ code = '' }: NodeJS.ErrnoException) => FAULTS[code] ?? null,
-    )
+  /** btrfs turns read-only when it cannot write, and each round flushes a changed pool, so this check needs no write of its own. */
+  async faults(): Promise<[pool: string, fault: string | null][]> {
+    const faultOf = (name: string): Promise<string | null> =>
+      access(join(ROOT, name, MOUNT_NAME), constants.W_OK).then(
+        () => null,
+        ({ code = '' }: NodeJS.ErrnoException) => FAULTS[code] ?? null,
+      )
+    return Promise.all((await readdir(ROOT)).map(async (name) => [name, await faultOf(name)]))
   }
 
   /** Passes a stop signal on to the caller, and ends this process only when the caller has closed the call. */

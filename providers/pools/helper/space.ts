@@ -5,11 +5,16 @@ import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { logFailure, run } from '../../helpers/inside/programs.ts'
 import { POOLS_PATH } from '../invocation.ts'
 import type { PoolSpace } from '../pool.ts'
+import { ImageActivity } from './activity.ts'
 import { deviceAt } from './devices.ts'
 
 export const MIB = 2 ** 20
 /** An application can write a gigabyte per second into the page cache. */
 const CHECK_EVERY_MS = 100
+/** A pool without writes is checked only for the holes of fstrim, and for room that has appeared on its disk. */
+const IDLE_CHECK_EVERY_MS = 5000
+/** btrfs keeps a transaction open for 30 s, in which direct writes show neither in its number nor in the page cache. */
+const ACTIVE_MS = 35_000
 const FREE_BYTES_MIN = 768 * MIB
 const FULL_BELOW_BYTES = 128 * MIB
 const STEP_BYTES_MIN = 32 * MIB
@@ -70,19 +75,30 @@ interface MountedImage {
 
 /** Grows the image of a mounted pool ahead of its writers. */
 export class ImageGrowth {
+  /** One timer serves all pools, because waking up costs more than the look at an idle one. */
+  static readonly #all = new Set<ImageGrowth>()
+  static #timer: NodeJS.Timeout | undefined
+  readonly activity: ImageActivity
   readonly #mounted: MountedImage
   readonly #deviceId: number
-  readonly #timer: NodeJS.Timeout
+  readonly #deviceBytesAtStart: number | null
   /** The used bytes at the checks of the last second. */
   readonly #recent: number[] = []
+  #checked: { readonly transaction: number | null; readonly at: number } = { transaction: null, at: 0 }
   #growing: Promise<void> | null = null
+  #activeAt = 0
   #failedAt = Number.NEGATIVE_INFINITY
   #refilledAt = Number.NEGATIVE_INFINITY
 
   private constructor(mounted: MountedImage) {
     this.#mounted = mounted
     this.#deviceId = statSync(mounted.path).dev
-    this.#timer = setInterval(() => this.#check(), CHECK_EVERY_MS)
+    this.activity = new ImageActivity(mounted)
+    this.#deviceBytesAtStart = this.activity.deviceBytes
+    if (ImageGrowth.#all.add(this).size > 1) return
+    ImageGrowth.#timer = setInterval(() => {
+      for (const each of ImageGrowth.#all) each.#check()
+    }, CHECK_EVERY_MS)
   }
 
   static async start(image: string, path: string, isSparse: boolean): Promise<ImageGrowth> {
@@ -92,24 +108,42 @@ export class ImageGrowth {
     return new ImageGrowth({ image, path, isSparse, ...found })
   }
 
+  get isMounted(): boolean {
+    return statSync(this.#mounted.path, { throwIfNoEntry: false })?.dev === this.#deviceId
+  }
+
   async maintain(): Promise<PoolSpace> {
-    await this.#growIfNeeded(this.#usage())
-    const { sizeBytes, usedBytes, freeBytes, wantedFreeBytes } = this.#usage()
+    const before = this.#usage()
+    const after = await this.#growIfNeeded(before)?.then(() => this.#usage())
+    const { sizeBytes, usedBytes, freeBytes, wantedFreeBytes } = after ?? before
+    const [written, writtenAtStart] = [this.activity.deviceBytes, this.#deviceBytesAtStart]
     const spare = spareBytes(this.#mounted.image)
     const growthBytes = spare < STEP_BYTES_MIN || isRecent(this.#failedAt) ? 0 : spare
     const roomBytes = Math.min(
       freeBytes + growthBytes,
       this.#mounted.isSparse ? spare : Number.POSITIVE_INFINITY,
     )
-    return { sizeBytes, usedBytes, pressure: pressureAt(roomBytes, wantedFreeBytes) }
+    return {
+      sizeBytes,
+      usedBytes,
+      pressure: pressureAt(roomBytes, wantedFreeBytes),
+      ...(written !== null && writtenAtStart !== null && { writtenBytes: written - writtenAtStart }),
+    }
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#timer)
+    ImageGrowth.#all.delete(this)
+    if (ImageGrowth.#all.size === 0) clearInterval(ImageGrowth.#timer)
+    this.activity.close()
     await this.#growing
   }
 
   #check(): void {
+    const [{ unwrittenBytes, transaction }, at] = [this.activity, performance.now()]
+    if (unwrittenBytes !== 0 || transaction === null || transaction !== this.#checked.transaction)
+      this.#activeAt = at
+    if (at - this.#activeAt > ACTIVE_MS && at - this.#checked.at < IDLE_CHECK_EVERY_MS) return
+    this.#checked = { transaction, at }
     try {
       const usage = this.#usage()
       if (this.#recent.push(usage.usedBytes) > 1000 / CHECK_EVERY_MS) this.#recent.shift()
@@ -122,7 +156,7 @@ export class ImageGrowth {
   /** Unlike statfs alone, this counts data that are still in the page cache, and notices when only metadata lack room. */
   #usage(): Usage {
     const { path, allocation } = this.#mounted
-    if (statSync(path).dev !== this.#deviceId) throw new Error('the pool has been unmounted')
+    if (!this.isMounted) throw new Error('the pool has been unmounted')
     const read = (name: string): number => Number(readFileSync(`${allocation}/${name}`, 'latin1'))
     // Data pass through these counters in this order before statfs has them.
     const unwritten = read('data/bytes_may_use') + read('data/bytes_reserved')

@@ -7,10 +7,12 @@ import { diskUsage } from '../../helpers/inside/host-paths.ts'
 import { flush, logFailure, run } from '../../helpers/inside/programs.ts'
 import type { PoolSpace } from '../pool.ts'
 import { MOUNT_NAME } from '../protocol.ts'
+import type { ImageActivity } from './activity.ts'
+import { commitDeletions } from './btrfs-calls.ts'
 import { mountImage } from './devices.ts'
 import { mountableSectorBytes, nodeBytesOf, sectorBytesOf } from './sectors.ts'
 import { extendImage, ImageGrowth, isOnZfs, pressureAt, spareBytes } from './space.ts'
-import { commitDeletions, deleteSubvolume, deleteSubvolumesIn, isOnBtrfs, isSubvolume } from './subvolumes.ts'
+import { deleteSubvolume, deleteSubvolumesIn, isOnBtrfs, isSubvolume } from './subvolumes.ts'
 import { SMALL_NODE_BYTES, sizeOptions, withNodeCause } from './tree-nodes.ts'
 
 /** The target of the link `live` while there are no data for containers. Docker cannot create folders through a dangling link. */
@@ -46,6 +48,11 @@ export class PoolStorage {
     return existsSync(this.#image) || existsSync(this.#subvolume)
   }
 
+  /** Undefined for a pool without an image, whose file system has other writers too. */
+  get activity(): ImageActivity | undefined {
+    return this.#growth?.activity
+  }
+
   async format(bytes: number, needsLargeNodes = false): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 })
     await symlink(NO_LIVE, join(this.path, 'live'))
@@ -65,6 +72,7 @@ export class PoolStorage {
   /** Mounts the pool, unless it is mounted. */
   mount(): Promise<void> {
     return this.#mounts.run(async () => {
+      if (this.#isPrepared && this.#growth?.isMounted) return
       const isMounted = await isSubvolume(this.path)
       if (isMounted && this.#isPrepared) return
       this.#isPrepared = false
@@ -87,6 +95,7 @@ export class PoolStorage {
     return this.#mounts.run(async () => {
       this.#isPrepared = false
       await this.#growth?.stop()
+      await this.#committing
       while (await isSubvolume(this.path)) await run(['umount', '--no-mtab', '--lazy', this.path])
     })
   }

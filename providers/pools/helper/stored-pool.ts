@@ -1,20 +1,23 @@
-import { readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
+import { access, constants, readdir, readlink, rename, rm, symlink } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { exists, syncPath } from '../../../runtime/atomic-file.ts'
 import { processesOf } from '../../../runtime/container-groups.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
-import { flush, run } from '../../helpers/inside/programs.ts'
+import { flush, logFailure, run } from '../../helpers/inside/programs.ts'
 import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
-import type { PoolContents, PoolSpace } from '../pool.ts'
-import { checkedName, type FreezeTarget, SNAPSHOT_NAME } from '../protocol.ts'
+import type { PoolContents, PoolSpace, RoundKind } from '../pool.ts'
+import { checkedName, type FreezeTarget, type KnownContainers, SNAPSHOT_NAME } from '../protocol.ts'
+import { commitDeletions, createSnapshot, destroySubvolume, flushPool } from './btrfs-calls.ts'
+import { ChangeCheck } from './change-check.ts'
 import { Copier, type PathCopyOrder } from './copier.ts'
-import { GROUPS, whileFrozen } from './freezer.ts'
+import { GROUPS, isRunning, startsToken, whileFrozen } from './freezer.ts'
 import { PauseLimit } from './pause-limit.ts'
 import { createFolderIn, existsIn, readTextIn, writeTextIn } from './pool-paths.ts'
 import { NO_LIVE, type PoolStorage } from './storage.ts'
 import { receiveSnapshot, sendSnapshot } from './streams.ts'
-import { commitDeletions, deleteSubvolume, isUnchangedSince, refuseNested } from './subvolumes.ts'
+import { deleteSubvolume } from './subvolumes.ts'
+import { withThread } from './threads.ts'
 
 /** Begins the name of a snapshot that the agent has not confirmed. A read-only subvolume cannot be moved in from another folder. */
 const DRAFT = '+'
@@ -27,6 +30,7 @@ export class StoredPool {
   readonly #path: string
   readonly #snapshots: string
   readonly #copier: Copier
+  readonly #changeCheck: ChangeCheck
   readonly #pauseLimit = new PauseLimit()
   readonly #changes = new SerialQueue()
   readonly #receipts = new SerialQueue()
@@ -34,11 +38,14 @@ export class StoredPool {
   readonly #drafts = new Map<string, number>()
   /** The paths of the subvolumes that may be visible before they are on the disk. */
   readonly #unsynced = new Set<string>()
+  /** An earlier helper may have left a draft too. */
+  #mayHaveDrafts = true
 
   constructor(storage: PoolStorage, hostRoot: string) {
     this.#storage = storage
     this.#path = storage.path
     this.#snapshots = join(storage.path, 'snapshots')
+    this.#changeCheck = new ChangeCheck(storage)
     this.#copier = new Copier(storage.path, hostRoot)
   }
 
@@ -58,7 +65,7 @@ export class StoredPool {
     const activate = (): Promise<void> =>
       epoch === 0 ? flush(this.#path) : this.#pointLiveAt(basename(live))
     return this.#change(call, async () => {
-      if (await exists(live)) return activate()
+      if (await this.#isStored(live)) return activate()
       await this.#hiding(live, async () => {
         await run(['btrfs', 'subvolume', ...how, live])
         await activate()
@@ -75,23 +82,41 @@ export class StoredPool {
     })
   }
 
-  /** Tells whether a snapshot is needed. The flush also leaves little to write while containers are frozen. */
+  /** Tells whether a snapshot is needed. */
   prepareSnapshot(
     call: HelperCall,
     epoch: number,
     name: string,
     unlessSameAs: string | null,
+    round: RoundKind | null,
   ): Promise<'exists' | 'unchanged' | 'changed'> {
     const live = this.#live(epoch)
     return this.#change(call, async () => {
       await this.#deleteStaleDrafts()
-      await refuseNested(live)
-      await flush(this.#path)
-      if (await exists(this.#snapshot(name))) return 'exists'
-      return unlessSameAs !== null && (await isUnchangedSince(live, this.#snapshot(unlessSameAs)))
-        ? 'unchanged'
-        : 'changed'
+      if (await this.#isStored(this.#snapshot(name))) return 'exists'
+      const last = unlessSameAs === null ? null : this.#snapshot(unlessSameAs)
+      return (await this.#changeCheck.isUnchanged(live, last, round)) ? 'unchanged' : 'changed'
     })
+  }
+
+  /** Returns the token for the `KnownContainers` that the agent is about to ask the engine for. */
+  startsToken(): Promise<string | null> {
+    return startsToken()
+  }
+
+  /** Drafts a snapshot, and confirms it if no container has started meanwhile. Returns null at once if the containers have changed. */
+  async snapshotOfKnown(
+    call: HelperCall,
+    epoch: number,
+    name: string,
+    { token, targets }: KnownContainers,
+  ): Promise<{ pauseMs: number; isConfirmed: boolean } | null> {
+    const areSame = async (): Promise<boolean> => (await startsToken()) === token && targets.every(isRunning)
+    if (!(await areSame())) return null
+    const pauseMs = await this.draftSnapshot(call, epoch, name, targets)
+    const isConfirmed = await areSame()
+    if (isConfirmed) await this.confirmSnapshot(call, name)
+    return { pauseMs, isConfirmed }
   }
 
   /** Creates a snapshot that does not count yet, and returns for how many milliseconds the containers were frozen. */
@@ -105,9 +130,11 @@ export class StoredPool {
     return this.#change(call, async () => {
       this.#drafts.delete(draft)
       await this.#deleteStaleDrafts()
-      const pauseMs = await this.#pauseLimit.apply((limitMs) =>
-        whileFrozen(targets, limitMs, () =>
-          run(['btrfs', 'subvolume', 'snapshot', '-r', this.#live(epoch), draft]),
+      this.#mayHaveDrafts = true
+      // The thread comes first, so that frozen containers never wait for one.
+      const pauseMs = await withThread((thread) =>
+        this.#pauseLimit.apply((limitMs) =>
+          whileFrozen(targets, limitMs, () => createSnapshot(this.#live(epoch), draft, thread)),
         ),
       )
       this.#drafts.set(draft, performance.now())
@@ -144,8 +171,11 @@ export class StoredPool {
         .filter((name) => names.includes(name))
         .map((name) => this.#snapshot(name))
       if (paths.length === 0) return
-      // btrfs refuses a snapshot that is being sent, and deletes the others.
-      await run(['btrfs', 'subvolume', 'delete', ...paths]).finally(() => commitDeletions(this.#path))
+      // btrfs refuses a snapshot that is being sent. The others are deleted all the same.
+      const failures: unknown[] = []
+      for (const path of paths) await destroySubvolume(path).catch((error) => failures.push(error))
+      await commitDeletions(this.#path)
+      if (failures.length > 0) throw failures[0]
     })
   }
 
@@ -156,7 +186,7 @@ export class StoredPool {
   receive(call: HelperCall, name: string, parent: string | null): Promise<void> {
     const snapshot = this.#snapshot(name)
     return this.#receipts.run(async () => {
-      if (await exists(snapshot)) {
+      if (await this.#isStored(snapshot)) {
         for await (const _ of call.input) call.signal.throwIfAborted()
         return
       }
@@ -166,7 +196,8 @@ export class StoredPool {
     })
   }
 
-  maintain(): Promise<PoolSpace> {
+  maintain(_call: HelperCall, staysReady: boolean): Promise<PoolSpace> {
+    if (staysReady) withThread(async () => {}).catch(logFailure)
     return this.#storage.maintain()
   }
 
@@ -202,16 +233,35 @@ export class StoredPool {
 
   async #hiding(path: string, create: () => Promise<void>): Promise<void> {
     this.#unsynced.add(path)
-    await create().finally(() => this.#unsynced.delete(path))
+    try {
+      await create()
+    } catch (error) {
+      await this.#isStored(path).catch(logFailure)
+      throw error
+    }
+    this.#unsynced.delete(path)
+  }
+
+  /** Tells whether a subvolume exists. One whose creation has failed halfway counts only once it has reached the disk. */
+  async #isStored(path: string): Promise<boolean> {
+    const isThere = await exists(path)
+    if (isThere && this.#unsynced.has(path)) {
+      await flushPool(this.#path)
+      await access(this.#path, constants.W_OK)
+    }
+    this.#unsynced.delete(path)
+    return isThere
   }
 
   async #deleteStaleDrafts(): Promise<void> {
+    if (!this.#mayHaveDrafts) return
     for (const [path, at] of this.#drafts)
       if (performance.now() - at > DRAFT_MS_MAX) this.#drafts.delete(path)
     for (const name of await readdir(this.#snapshots)) {
       const path = join(this.#snapshots, name)
       if (name.startsWith(DRAFT) && !this.#drafts.has(path)) await deleteSubvolume(path)
     }
+    this.#mayHaveDrafts = this.#drafts.size > 0
   }
 
   #liveTarget(): Promise<string | null> {

@@ -2,14 +2,15 @@ import { statfs } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { constants, createZstdCompress, createZstdDecompress } from 'node:zlib'
+import { constants, createZstdCompress, createZstdDecompress, zstdCompressSync } from 'node:zlib'
 import { abortable } from '../../../runtime/wait.ts'
 import type { HelperError } from '../../helpers/errors.ts'
-import { flush, logFailure, run, start } from '../../helpers/inside/programs.ts'
+import { logFailure, start } from '../../helpers/inside/programs.ts'
 import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
+import { createSnapshot, describeSubvolume, flushPool, smallIncrement } from './btrfs-calls.ts'
 import { withSectorCause } from './sectors.ts'
-import { deleteSubvolumesIn, describeSubvolume, isSubvolume } from './subvolumes.ts'
+import { deleteSubvolumesIn, isSubvolume } from './subvolumes.ts'
 
 const chunkSize = 256 * 1024
 const params = { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 }
@@ -22,6 +23,9 @@ export async function sendSnapshot(
   snapshot: string,
   parent: string | null,
 ): Promise<void> {
+  // Most increments need no program. That program also explains any failure.
+  const small = parent === null ? null : await smallIncrement(snapshot, parent).catch(() => null)
+  if (small !== null) return abortable(output(zstdCompressSync(small, { params })), signal)
   const sender = start(sendCommand(snapshot, parent), { signal })
   const deliver = async (chunks: AsyncIterable<Buffer>): Promise<void> => {
     for await (const chunk of chunks) await abortable(output(chunk), signal)
@@ -59,10 +63,11 @@ export async function receiveSnapshot(
     const received = join(incoming, basename(snapshot))
     if (!(await isSubvolume(received)))
       throw new PoolError('POOL_FAILED', `the stream does not contain the snapshot "${basename(snapshot)}"`)
-    await flush(pool)
+    // Unlike the snapshot, the flush fails if the disk has refused some of the data.
+    await flushPool(pool)
     call.signal.throwIfAborted()
     // A read-only subvolume cannot move to another folder. A read-only snapshot of it keeps the sender's identity, and is durable at once.
-    await run(['btrfs', 'subvolume', 'snapshot', '-r', received, snapshot])
+    await createSnapshot(received, snapshot)
   } finally {
     await clear().catch(logFailure)
   }

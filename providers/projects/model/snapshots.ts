@@ -41,7 +41,12 @@ export function snapshotsIn(names: readonly string[]): readonly PoolSnapshot[] {
     if (Number.isNaN(atMs)) return []
     return [{ name, epoch: Number(epoch), atMs, version: Number(version), kind: kind as PoolSnapshotKind }]
   })
-  return parsed.sort((a, b) => a.epoch - b.epoch || a.atMs - b.atMs)
+  return parsed.sort(byAge)
+}
+
+/** Sorts snapshots oldest first. */
+export function byAge(a: PoolSnapshot, b: PoolSnapshot): number {
+  return a.epoch - b.epoch || a.atMs - b.atMs
 }
 
 /** Tells whether a snapshot is the snapshot `other`, or a later one of the same epoch. */

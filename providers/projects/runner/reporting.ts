@@ -37,9 +37,10 @@ export function reportingOf(
   let writtenMs = Number.NEGATIVE_INFINITY
   const step = async (signal: AbortSignal): Promise<number> => {
     let nextMs = Number.POSITIVE_INFINITY
-    for (const project of reports().keys()) {
+    let latest = reports()
+    for (const project of latest.keys()) {
       const name = `${project}/${node}`
-      const [report, stored = null] = [reports().get(project), records.values.get(name)]
+      const [report, stored = null] = [latest.get(project), records.values.get(name)]
       if (report === undefined || isDeepStrictEqual(JSON.parse(JSON.stringify(report)), stored)) continue
       const restMs = writtenMs + TEXT_PAUSE_MS - timers.now()
       if (restMs > 0 && isDeepStrictEqual({ ...report, text: '' }, { ...stored, text: '' })) {
@@ -55,6 +56,7 @@ export function reportingOf(
       writtenMs = timers.now()
       // Otherwise the next step could compare with the report before this one.
       await records.refresh('default', { signal })
+      latest = reports()
     }
     return nextMs
   }

@@ -1,6 +1,7 @@
 import type { Group } from '../projects/groups.ts'
 import { CHAOS } from './chaos.ts'
 import { RETURNS, UNFIT } from './failed-starts.ts'
+import { IDLE } from './idle.ts'
 import { LEAVING } from './leaving.ts'
 import { CONVERSION, HISTORY, MOVES, PAUSES } from './planned.ts'
 import { BLACKOUT, LIGHT, TAKEOVER } from './power-cuts.ts'
@@ -32,6 +33,7 @@ export const STANDBY_GROUPS: readonly Group[] = [
     what: '--standby and --no-standby for a running project',
     scenes: [CONVERSION],
   },
+  { name: 'standby-idle', what: 'the processor time of 30 idle projects', scenes: [IDLE] },
   { name: 'standby-history', what: 'restore, and rollback --with-data', scenes: [HISTORY] },
   {
     name: 'standby-split',

@@ -3,7 +3,7 @@
 # namespace of its own, so that the kernel unmounts the file system when the host ends, and no other host can keep it busy.
 set -eu
 if [ ! -e "$IMAGE" ]; then
-  truncate -s 24G "$IMAGE"
+  truncate -s 40G "$IMAGE"
   mkfs.ext4 -q -E lazy_journal_init "$IMAGE"
   mkdir ext4
 fi

@@ -63,7 +63,8 @@ export async function faultScenarios(t: Test, site: PoolSite): Promise<void> {
     )
     await pool.createLive(2, 'received', signal)
     await sh(live, 'echo new >file')
-    await snapshot(pool, 'own', 2)
+    await snapshot(pool, 'own', 2, 'received', 'awaited')
+    await cutPower()
     await pool.writeText('live/notes/mark', 'kept', signal)
     await cutPower()
     t.equal(

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { cycleScenarios } from './cycles.ts'
 import { diskScenarios } from './disks.ts'
 import { faultScenarios } from './faults.ts'
 import { fileScenarios } from './files.ts'
@@ -8,13 +9,14 @@ import { snapshotScenarios } from './snapshots.ts'
 import { streamScenarios } from './streams.ts'
 import { upgradeScenario } from './upgrade.ts'
 
-t.setTimeout(240_000)
-t.test('pools on a real Docker engine', { timeout: 240_000 }, async (t) => {
+t.setTimeout(480_000)
+t.test('pools on a real Docker engine', { timeout: 480_000 }, async (t) => {
   const site = new PoolSite()
   t.teardown(() => site.close())
   await site.start()
   await streamScenarios(t, site)
   await snapshotScenarios(t, site)
+  await cycleScenarios(t, site)
   await fileScenarios(t, site)
   await diskScenarios(t, site)
   await formatScenarios(t, site)

@@ -4,7 +4,7 @@ import { promisify } from 'node:util'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { HELPER_LABELS } from '../../../providers/pools/definition.ts'
 import { HostPools } from '../../../providers/pools/host-pools.ts'
-import type { Pool, Pools } from '../../../providers/pools/pool.ts'
+import type { Pool, Pools, RoundKind } from '../../../providers/pools/pool.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { RealEngine } from '../docker/engine.ts'
 
@@ -23,8 +23,9 @@ export function snapshot(
   name: string,
   epoch = 1,
   unlessSameAs: string | null = null,
+  round?: RoundKind,
 ): Promise<number | null> {
-  return pool.snapshot({ epoch, name, label: 'project=shop', unlessSameAs }, signal)
+  return pool.snapshot({ epoch, name, label: 'project=shop', unlessSameAs, round }, signal)
 }
 
 /** Sends a snapshot from one pool to another, and returns the size of the stream. */

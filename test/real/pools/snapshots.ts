@@ -14,6 +14,7 @@ for line in sys.stdin: view[0] = ord(line[0]); print(flush=True)`
 /** Stores an upload, and then notes its name. */
 const UPLOADER =
   'cd /data; i=0; while :; do i=$((i+1)); echo $i >upload-$i; echo $i >>names; usleep 500; done'
+const SNAPSHOT_IOCTL = '0x50009417'
 const TICKER = 'while :; do echo >>/out/ticks; usleep 10000; done'
 
 /** Returns a function that writes a letter to the start of a file through mmap. */
@@ -74,7 +75,10 @@ export async function snapshotScenarios(t: Test, site: PoolSite): Promise<void> 
     await real.ask('POST /containers/bind/pause')
     const ticks = await sh(live, 'wc -c <data/ticks')
     for (const name of ['f1', 'f2', 'f3', 'f4']) {
-      t.ok(await snapshot(pool, name), 'there is a pause')
+      t.ok(
+        await snapshot(pool, name, 1, `f${Number(name[1]) - 1}`, name < 'f3' ? undefined : 'awaited'),
+        'there is a pause',
+      )
       const lacking = 'for i in $(tail -n 200 names); do test -s upload-$i || echo $i; done'
       t.equal(
         await sh(`${pool.path}/snapshots/${name}/data`, lacking),
@@ -86,15 +90,15 @@ export async function snapshotScenarios(t: Test, site: PoolSite): Promise<void> 
     await site.remove('volume', 'bind', 'onlooker')
   })
 
-  await site.run('labelled', TICKER, [`${folder}/out:/out`], { Labels: { project: 'shop' } })
   const ticks = () => readFileSync(`${folder}/out/ticks`).length
   /** Starts a snapshot that hangs while the container is frozen, runs `meanwhile`, and returns the outcome of the snapshot. */
   const stuck = async (name: string, meanwhile: () => Promise<void>): Promise<unknown> => {
     await snapshot(pool, 'd')
+    const pid = await helperPid()
     await sh('/', 'fsfreeze --freeze $1', pool.path)
-    const outcome = snapshot(pool, name).catch((error) => error)
+    const outcome = snapshot(pool, name, 1, null, 'awaited').catch((error) => error)
     try {
-      await until(() => sh('/', 'pgrep -f "^btrfs subvolume snapshot .*[+]$1$"', name), {
+      await until(() => sh('/', 'grep -s " $1 " /proc/$2/task/*/syscall', SNAPSHOT_IOCTL, `${pid}`), {
         why: 'the snapshot hangs',
       })
       await meanwhile()
@@ -113,6 +117,8 @@ export async function snapshotScenarios(t: Test, site: PoolSite): Promise<void> 
 
   await t.test('a snapshot is repeated if a container starts meanwhile', async (t) => {
     await site.run('late', 'true', [`${live}/data:/data`])
+    await real.ask('POST /containers/late/wait')
+    await snapshot(pool, 'known', 1, null, 'awaited')
     const idOf = async (name: string) =>
       Number(await sh(pool.path, 'btrfs inspect-internal rootid snapshots/$1', name))
     const outcome = await stuck(
@@ -120,10 +126,11 @@ export async function snapshotScenarios(t: Test, site: PoolSite): Promise<void> 
       async () => void (await real.ask('POST /containers/late/restart?t=0')),
     )
     t.type(outcome, 'number')
-    t.equal((await idOf('restarted')) - (await idOf('f4')), 2, 'the first draft is discarded')
+    t.equal((await idOf('restarted')) - (await idOf('known')), 2, 'the first draft is discarded')
     await site.remove('late')
   })
 
+  await site.run('labelled', TICKER, [`${folder}/out:/out`], { Labels: { project: 'shop' } })
   await t.test('containers are thawed although the helper hangs or is killed', async (t) => {
     const pid = await helperPid()
     const hung = await stuck('hung', async () => {

@@ -45,6 +45,11 @@ export async function streamScenarios(t: Test, site: PoolSite): Promise<void> {
       await holder.createLive(epoch, parent, signal)
       await sh(`${holder.path}/live`, CHANGE, name)
       await snapshot(holder, name, epoch)
+      t.same(
+        zstdDecompressSync(await buffer(holder.send(name, parent, signal))).toString('base64'),
+        await sh(`${holder.path}/snapshots`, 'btrfs send -q -p $1 $2 | base64 -w0', parent, name),
+        'the stream is that of btrfs-progs',
+      )
       t.ok((await transfer(holder, second, name, parent)) < 100_000, 'to the creator of the parent')
       t.ok((await transfer(second, third, name, parent)) < 100_000, 'passed on')
       t.equal(await differences(holder, third, name), '', safety('the copy is equal'))

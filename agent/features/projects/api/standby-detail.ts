@@ -42,7 +42,9 @@ export async function standbyDetail(
     receivedBytes: copy?.receivedBytes ?? null,
     space: hosts.flatMap((node, index) => {
       const space = pools[index]?.space
-      return space ? { node, ...space } : []
+      return space
+        ? { node, sizeBytes: space.sizeBytes, usedBytes: space.usedBytes, pressure: space.pressure }
+        : []
     }),
   }
 }

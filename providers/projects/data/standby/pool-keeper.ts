@@ -31,7 +31,7 @@ import { showsNamesAtStart } from '../names/timing.ts'
 import { Cycles } from './cycles.ts'
 import type { HolderSockets } from './holder-sockets.ts'
 import type { ProjectPool } from './project-pool.ts'
-import { prunableIn } from './pruning.ts'
+import { prunableIn, prunableInMove } from './pruning.ts'
 import { PoolReceiver } from './receiver.ts'
 import type { PoolStatus } from './status.ts'
 
@@ -66,6 +66,7 @@ export class PoolKeeper {
   readonly #phaseMs = Math.random() * ROUND_MS
   #project: Project
   #isHurried = false
+  #announced = ''
   #attempt = new AbortController()
   #failingSinceMs: number | null = null
   #problem: { readonly text: string; readonly atMs: number } | null = null
@@ -96,7 +97,7 @@ export class PoolKeeper {
     this.#loop.wake()
   }
 
-  /** Acknowledges no further snapshot, until `take` gets a record without a takeover. That may not have seen the takeover yet. */
+  /** Stops the acknowledgements of a takeover's target, whose step may see the record before `take` does. `take` ends the fence. */
   fence(): void {
     this.receiver.isFenced = true
   }
@@ -165,6 +166,7 @@ export class PoolKeeper {
     return {
       ...{ path: files.path, snapshots, space },
       ageMs: ageMs === null ? null : Math.max(0, Math.round(ageMs)),
+      ...(this.#isHolder && { cycles: this.cycles.totals }),
       receivedBytes: this.receiver.receivedBytes,
       pauseMs: this.#isHolder ? pauseMs : null,
     }
@@ -192,7 +194,7 @@ export class PoolKeeper {
     this.#attempt = new AbortController()
     const signal = AbortSignal.any([stopping, this.#attempt.signal])
     try {
-      await this.pool.alone(signal, () => this.#tend(signal))
+      await this.pool.inRound(signal, () => this.#tend(signal))
       const project = this.#project
       // Before a version has been healthy the data may be empty or half initialised, which is nothing to take over from.
       if (
@@ -203,7 +205,7 @@ export class PoolKeeper {
         !isRemoved(project)
       ) {
         await this.receiver.pull(project, false, signal)
-        this.#with.onChange()
+        this.#announce()
         if (this.#project.move === null) await this.receiver.pullLabelled(project, signal)
         await this.#listen(project, dueMs, signal)
       }
@@ -232,19 +234,29 @@ export class PoolKeeper {
   #succeeded(): void {
     this.#failingSinceMs = null
     this.#problem = null
-    this.#with.onChange()
+    this.#announce()
+  }
+
+  /** Each call of `onChange` compares the reports of all projects, which is too dear for a round that has changed nothing. */
+  #announce(): void {
+    const [before, report] = [this.#announced, JSON.stringify(this.report)]
+    this.#announced = report
+    if (report !== before) this.#with.onChange()
   }
 
   async #tend(signal: AbortSignal): Promise<void> {
     const { pool, project } = this
     if (!isPooled(project) || isRemoved(project) || pool.newestEpoch > epochOf(project)) return
-    if (pool.exists) pool.space = await pool.files.maintain(signal)
+    if (pool.exists) pool.space = await pool.files.maintain(signal, project.standby.writes !== undefined)
     // A move may have named any snapshot as the base of the next epoch.
     const { move } = this.#project
     const isPrunable =
       move === null || (move.step === 'preparing' && !replacesData(move) && pool.space?.pressure !== 'full')
     signal.throwIfAborted()
-    if (isPrunable) await pool.deleteSnapshots(prunableIn(pool, project), signal)
+    await pool.deleteSnapshots(
+      isPrunable ? prunableIn(pool, project) : prunableInMove(pool, project, this.#project),
+      signal,
+    )
     if (this.#isHolder) return this.#hold(project, signal)
     await pool.retire(project, signal)
     const isNeeded = replicasOf(project).includes(pool.host.node) || pool.unsent.length > 0 || move !== null
@@ -261,7 +273,7 @@ export class PoolKeeper {
       HISTORY_MS
     if (!isDue || project.current === null || project.move !== null || pool.space?.pressure !== 'none') return
     this.#historyAtMs = uptimeMs
-    await pool.present(project, epochOf(project), signal)
+    await pool.present(project, epochOf(project), signal, 'regular')
   }
 
   /** A failure is only logged, because the project and its copies do not depend on the names. */
@@ -298,7 +310,7 @@ export class PoolKeeper {
       'the standby copy of a project cannot be kept up to date',
     )
     if (isNews) this.#problem = { text, atMs }
-    this.#with.onChange()
+    this.#announce()
   }
 }
 

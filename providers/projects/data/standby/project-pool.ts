@@ -1,18 +1,27 @@
 import { join } from 'node:path'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { PoolError } from '../../../pools/errors.ts'
-import type { Pool, PoolSpace, Pools } from '../../../pools/pool.ts'
+import type { Pool, PoolSpace, Pools, RoundKind } from '../../../pools/pool.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { replacesData } from '../../model/operation.ts'
 import { dataHolderOf, epochOf, type PooledProject, writingVersionOf } from '../../model/pooled.ts'
 import { LABELS, type Project } from '../../model/project.ts'
-import { type PoolSnapshot, type PoolSnapshotKind, snapshotName, snapshotsIn } from '../../model/snapshots.ts'
+import {
+  byAge,
+  type PoolSnapshot,
+  type PoolSnapshotKind,
+  snapshotName,
+  snapshotsIn,
+} from '../../model/snapshots.ts'
 import { requireUnused } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
 import { hidePool } from '../names/hiding.ts'
 import { noData } from '../presence.ts'
 import { POOL_LABEL } from '../storage.ts'
 import { type HostMoment, SyncState } from './sync-state.ts'
+
+/** Within this time a round notices what somebody else has done to the pool. */
+const CONTENTS_KEPT_MS = 30_000
 
 /** What the code that manages standby copies needs of this host. */
 export interface PoolHost extends DataHost {
@@ -47,6 +56,8 @@ export class ProjectPool {
   readonly #queue = new SerialQueue()
   /** The epoch at which the link `live` is known to point. Setting the link flushes the pool, which is too dear for every round. */
   #activeEpoch: number | null = null
+  /** Until this `uptimeMs`, a round need not read the contents again. */
+  #knownUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(name: string, host: PoolHost) {
     this.name = name
@@ -97,9 +108,37 @@ export class ProjectPool {
   /** Reads the contents of the pool, and then runs `work` while no other such work runs. */
   alone<T>(signal: AbortSignal, work: () => T | Promise<T>): Promise<T> {
     return this.#queue.run(async () => {
-      await this.#read(signal)
-      return work()
+      try {
+        await this.#read(signal)
+        return await work()
+      } finally {
+        this.doubtContents()
+      }
     })
+  }
+
+  /** As `alone`, for work that changes subvolumes only through this class. It reads the contents only if they are in doubt. */
+  inRound<T>(signal: AbortSignal, work: () => T | Promise<T>): Promise<T> {
+    return this.#queue.run(async () => {
+      try {
+        signal.throwIfAborted()
+        if (!this.exists || this.host.now().uptimeMs >= this.#knownUntilMs) await this.#read(signal)
+        return await work()
+      } catch (error) {
+        this.doubtContents()
+        throw error
+      }
+    })
+  }
+
+  /** Has the next round read the contents, as after a change whose outcome is unknown. */
+  doubtContents(): void {
+    this.#knownUntilMs = Number.NEGATIVE_INFINITY
+  }
+
+  /** Adds a snapshot that is on the disk to `snapshots`. */
+  noteSnapshot(name: string): void {
+    if (!this.find(name)) this.snapshots = [...this.snapshots, ...snapshotsIn([name])].sort(byAge)
   }
 
   /** Makes sure that the holder has the subvolume of the record's epoch. @throws ProjectError `PRJ_NO_DATA` if it cannot have it */
@@ -156,11 +195,12 @@ export class ProjectPool {
   }
 
   /** Returns the name of a snapshot that is equal to the data of an epoch now. It creates one only if the data have changed. */
-  async present(project: Project, epoch: number, signal: AbortSignal): Promise<string> {
+  async present(project: Project, epoch: number, signal: AbortSignal, round?: RoundKind): Promise<string> {
     const last =
       this.snapshots.findLast((each) => each.epoch === epoch && each.kind !== 'unsent')?.name ?? null
     return (
-      (await this.#snapshot(project, { epoch, kind: 'copy', unlessSameAs: last }, signal)) ?? (last as string)
+      (await this.#snapshot(project, { epoch, kind: 'copy', unlessSameAs: last, round }, signal)) ??
+      (last as string)
     )
   }
 
@@ -233,6 +273,7 @@ export class ProjectPool {
     project: Project,
     order: Pick<PoolSnapshot, 'epoch' | 'kind'> & {
       readonly version?: number
+      readonly round?: RoundKind | undefined
       readonly unlessSameAs: string | null
     },
     signal: AbortSignal,
@@ -249,6 +290,7 @@ export class ProjectPool {
         epoch,
         name,
         unlessSameAs,
+        round: order.round,
         withoutEngine: this.#withoutEngine,
         label: `${LABELS.project}=${project.name}`,
       },
@@ -256,7 +298,7 @@ export class ProjectPool {
     )
     if (pauseMs === null) return null
     this.pauseMs = pauseMs
-    await this.#read(signal)
+    this.noteSnapshot(name)
     return name
   }
 
@@ -268,6 +310,7 @@ export class ProjectPool {
     this.exists = contents !== null
     this.live = contents?.live ?? []
     this.snapshots = snapshotsIn(contents?.snapshots ?? [])
+    this.#knownUntilMs = this.host.now().uptimeMs + CONTENTS_KEPT_MS
     if (contents === null) this.space = null
   }
 }

@@ -1,4 +1,5 @@
 import { dataHolderOf, epochOf, type PooledProject, replicasOf } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
 import { historyIn } from '../../model/snapshots.ts'
 import type { ProjectPool } from './project-pool.ts'
 
@@ -46,4 +47,24 @@ export function prunableIn(pool: ProjectPool, project: PooledProject): readonly 
     full: kept,
   }[pool.space?.pressure ?? 'none']
   return [...spare.filter((each) => !kept.includes(each)), ...sacrificed].map(({ name }) => name)
+}
+
+/**
+ * Returns the snapshots to delete during a move, which may need any snapshot from before its step. The containers run in the first
+ * and the last step, and confirmed writes then leave many snapshots a second.
+ * @param latest the record that has arrived since `project`, or the same one
+ */
+export function prunableInMove(
+  pool: ProjectPool,
+  project: PooledProject,
+  latest: Project,
+): readonly string[] {
+  const { move, standby } = project
+  const isRunning = move?.step === 'preparing' || move?.step === 'starting'
+  if (latest !== project || !isRunning || standby.writes === undefined || pool.space?.pressure === 'full')
+    return []
+  const prunable = new Set(prunableIn(pool, project))
+  return pool.snapshots
+    .filter(({ epoch, kind, atMs }) => epoch === epochOf(project) && kind === 'copy' && atMs > move.sinceMs)
+    .flatMap(({ name }) => (prunable.has(name) && name !== move.snapshot ? name : []))
 }

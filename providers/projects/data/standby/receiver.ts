@@ -79,6 +79,7 @@ export class PoolReceiver {
   pullLabelled(project: PooledProject, signal: AbortSignal): Promise<boolean> {
     const pool = this.#pool
     return this.#ahead(async () => {
+      if (this.#labelled.every((name) => pool.find(name))) return false
       const all = snapshotsIn([...new Set([...pool.snapshots.map(({ name }) => name), ...this.#labelled])])
       const wants = historyIn(all, pool.host.now().wallMs).findLast(({ name }) => !pool.find(name))?.name
       if (wants === undefined || (pool.space?.pressure ?? 'none') !== 'none') return false
@@ -114,7 +115,8 @@ export class PoolReceiver {
     const pool = this.#pool
     const { node, now } = pool.host
     const epoch = epochOf(project)
-    await pool.alone(signal, async () => {
+    if (wishes.isFinal) pool.doubtContents()
+    await pool.inRound(signal, async () => {
       if (pool.newestEpoch > epoch)
         throw new ProjectError('PRJ_REFUSED', `${node} has newer data than the holder`)
       await pool.retire(project, signal)
@@ -154,7 +156,10 @@ export class PoolReceiver {
         { project: project.name, snapshot: name, parent, bytes: this.receivedBytes },
         'a snapshot has arrived',
       )
-      await pool.alone(signal, () => {})
+      await pool.inRound(signal, () => pool.noteSnapshot(name))
+    } catch (error) {
+      pool.doubtContents()
+      throw error
     } finally {
       this.receivedBytes = null
     }

@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { PoolError } from '../../../pools/errors.ts'
+import type { RoundKind } from '../../../pools/pool.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
@@ -86,10 +88,12 @@ export async function sendSnapshot(
       return wire.writeJson(FRAMES.result, null)
   }
   const waitedMs = Math.floor(pool.host.now().uptimeMs - askedAtMs)
-  const { cycle, offer } = await pool.alone(signal, async () => {
+  const { cycle, offer } = await pool.inRound(signal, async () => {
     const project = agreedRecord(holder, replica, request)
     const cycle = isStandby && hasReceipt && wants === undefined ? cycles.begin() : null
-    return { cycle, offer: await offerOf(pool, project, replica, request, signal) }
+    const unawaited = request.isFinal ? undefined : 'regular'
+    const round = cycle?.isAwaited ? 'awaited' : unawaited
+    return { cycle, offer: await offerOf(pool, project, replica, { ...request, round }, signal) }
   })
   await wire.writeJson(FRAMES.result, { ...offer, waitedMs })
   if (!request.has.includes(offer.name)) {
@@ -128,6 +132,7 @@ async function stream(
     for await (const chunk of pool.files.send(offer.name, offer.parent, signal)) await write(chunk)
     return null
   } catch (error) {
+    pool.doubtContents()
     if (!isBadIncrement(error)) throw error
     return { badIncrement: error.message }
   } finally {
@@ -139,7 +144,7 @@ async function offerOf(
   pool: ProjectPool,
   project: PooledProject,
   replica: string,
-  { epoch, has, wants, isFinal, isFull }: SnapshotRequest,
+  { epoch, has, wants, isFinal, isFull, round }: SnapshotRequest & { readonly round: RoundKind | undefined },
   signal: AbortSignal,
 ): Promise<SnapshotOffer> {
   const { node } = pool.host
@@ -152,13 +157,15 @@ async function offerOf(
   // A switchover is a way to get off a full disk.
   if (pool.space?.pressure === 'full' && project.move === null)
     throw new ProjectError('PRJ_FAILED', `${node} has no room for a snapshot`)
-  const name = wants === undefined ? await pool.present(project, epoch, signal) : pool.find(wants)?.name
+  const name =
+    wants === undefined ? await pool.present(project, epoch, signal, round) : pool.find(wants)?.name
   if (name === undefined) throw new ProjectError('PRJ_FAILED', `${node} no longer has that snapshot`)
   const common = pool.snapshots.filter((each) => has.includes(each.name))
   const base = common.find((each) => each.name === project.standby.epochs.at(-1)?.base)
   // After a restore the data resemble the restored snapshot more than the newest.
   const parent = (common.findLast((each) => each.epoch === epoch) ?? base ?? common.at(-1))?.name ?? null
-  pool.sync.setBase(replica, { epoch, snapshots: parent === null ? [name] : [parent, name] })
+  const needed = { epoch, snapshots: parent === null ? [name] : [parent, name] }
+  if (!isDeepStrictEqual(needed, pool.sync.baseOf(replica))) pool.sync.setBase(replica, needed)
   const labelled = pool.snapshots
     .filter(({ kind }) => kind === 'deploy' || kind === 'replaced')
     .map((each) => each.name)

@@ -1,6 +1,7 @@
 import type { PoolSpace } from '../../../pools/pool.ts'
 import type { PoolSnapshot } from '../../model/snapshots.ts'
 import type { LocalWritesState } from '../../model/standby.ts'
+import type { CycleTotals } from './cycles.ts'
 
 /** What a host answers when it is asked about its pool of a project. Unlike a `PoolReport`, it changes with every copy. */
 export interface PoolStatus {
@@ -15,6 +16,8 @@ export interface PoolStatus {
   readonly receivedBytes: number | null
   /** On the holder: for how many milliseconds the last snapshot has frozen the containers. */
   readonly pauseMs: number | null
+  /** On the holder. Releases before 0.8.0 lack it. */
+  readonly cycles?: CycleTotals
   /** On the holder of a project with `--confirm-writes`. */
   readonly writes?: LocalWritesState
 }

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { ProjectPool } from '../../../../../providers/projects/data/standby/project-pool.ts'
-import { prunableIn } from '../../../../../providers/projects/data/standby/pruning.ts'
+import { prunableIn, prunableInMove } from '../../../../../providers/projects/data/standby/pruning.ts'
 import { snapshotName, snapshotsIn } from '../../../../../providers/projects/model/snapshots.ts'
 import { memoryLog } from '../../../../discovery/health/fixtures.ts'
 
@@ -66,4 +66,16 @@ t.test('a full pool keeps what it is sending', async (t) => {
   t.same(await waves('a', 'full', [{ name: NAMES.newest, parent: NAMES.common }]), [
     'oldDeploy deploy earlier surplus minute',
   ])
+})
+
+t.test('confirmed writes leave no pile of snapshots during a move', async (t) => {
+  const host = { node: 'b', stateDir, pools: { get: () => null }, now: () => ({ wallMs: NOW_MS }) }
+  const pool = new ProjectPool('moving', host)
+  pool.snapshots = snapshotsIn([ago(30), ago(19), ago(18), ago(17)])
+  const standby = { ...project.standby, writes: 'confirming' }
+  const prunable = (step: string) => {
+    const moving = { ...project, standby, move: { step, sinceMs: NOW_MS - 20_000, snapshot: ago(19) } }
+    return prunableInMove(pool, moving, moving)
+  }
+  t.same(['preparing', 'copying', 'starting'].map(prunable), [[ago(18)], [], [ago(18)]])
 })

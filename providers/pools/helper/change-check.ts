@@ -1,0 +1,44 @@
+import { access, constants } from 'node:fs/promises'
+import type { RoundKind } from '../pool.ts'
+import type { ImageActivity } from './activity.ts'
+import { describeSubvolume, flushPool, hasChangeAfter } from './btrfs-calls.ts'
+import { MIB } from './space.ts'
+import type { PoolStorage } from './storage.ts'
+import { isSubvolume, refuseNested } from './subvolumes.ts'
+
+/** A snapshot may write this much itself, while the containers are frozen. That saves the commit of a flush. */
+const UNFLUSHED_BYTES_MAX = 2 * MIB
+
+/** Finds out whether a subvolume needs another snapshot. If so, it leaves little for that snapshot to write. */
+export class ChangeCheck {
+  readonly #storage: PoolStorage
+  /** The last comparison that has found no change, and the mount on which it was made. */
+  #equal: { readonly key: string; readonly activity: ImageActivity | undefined } | null = null
+
+  constructor(storage: PoolStorage) {
+    this.#storage = storage
+  }
+
+  /** Tells whether a subvolume is certain to be equal to a snapshot. @throws PoolError if it contains another subvolume */
+  async isUnchanged(path: string, snapshot: string | null, round: RoundKind | null): Promise<boolean> {
+    const { activity } = this.#storage
+    const resting = activity?.restingTransaction ?? null
+    const key = `${path} ${snapshot} ${resting}`
+    // The flush of that comparison has committed this transaction, so any change since then would have begun another one.
+    if (round === 'regular' && this.#equal?.key === key && this.#equal.activity === activity) return true
+    const live = await describeSubvolume(path)
+    await refuseNested(live)
+    const last = snapshot !== null && (await isSubvolume(snapshot)) ? await describeSubvolume(snapshot) : null
+    const unwrittenBytes = activity?.unwrittenBytes ?? Number.POSITIVE_INFINITY
+    const mayOmitFlush = round === 'awaited' && last !== null && unwrittenBytes <= UNFLUSHED_BYTES_MAX
+    if (mayOmitFlush && (unwrittenBytes > 0 || (await hasChangeAfter(live, last.createdIn)))) return false
+    await flushPool(path)
+    // A pool that has turned read-only after an error drops its last writes, and its flush reports nothing.
+    if (round === 'awaited') await access(path, constants.W_OK)
+    if (last?.parentUuid !== live.uuid) return false
+    // Any write after the snapshot belongs to a later transaction.
+    if ((await describeSubvolume(path)).generation > last.createdIn) return false
+    this.#equal = resting === null ? null : { key, activity }
+    return true
+  }
+}
