@@ -75,6 +75,7 @@ export class HostPool implements Pool {
             epoch,
             name,
             [...new Set([...withoutEngine, ...(this.#last?.containers ?? []).map(({ Id }) => Id)])],
+            round,
           ],
           signal,
         )
@@ -90,7 +91,7 @@ export class HostPool implements Pool {
         )
       })
       if (!wereAllStill) continue
-      await this.#ask('confirmSnapshot', [name], signal)
+      await this.#ask('confirmSnapshot', [name, round], signal)
       return pauseMs
     }
     throw new PoolError(
@@ -154,7 +155,7 @@ export class HostPool implements Pool {
     const last = this.#last
     if (round !== undefined && last?.label === label && last.token !== null) {
       const known = { token: last.token, targets: targetsIn(last.containers) }
-      const draft = await this.#ask('snapshotOfKnown', [epoch, name, known], signal)
+      const draft = await this.#ask('snapshotOfKnown', [epoch, name, known, round], signal)
       if (draft !== null) return { ...draft, before: last.containers }
     }
     const token = round === 'awaited' ? await this.#ask('startsToken', [], signal) : null

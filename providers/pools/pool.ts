@@ -44,7 +44,7 @@ export interface PoolSpace {
 
 /**
  * `regular`: the next round follows soon, and a pool that the kernel shows at rest is not flushed. `awaited`: answers wait for the
- * snapshot, so a changed pool is not flushed before it, and the engine is asked only if containers have changed.
+ * snapshot, so a changed pool is flushed only after it, and the engine is asked only if containers have changed.
  */
 export type RoundKind = 'regular' | 'awaited'
 

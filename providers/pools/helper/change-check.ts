@@ -1,4 +1,6 @@
 import { access, constants } from 'node:fs/promises'
+import { messageOf } from '../../../runtime/errors.ts'
+import { PoolError } from '../errors.ts'
 import type { RoundKind } from '../pool.ts'
 import type { ImageActivity } from './activity.ts'
 import { describeSubvolume, flushPool, hasChangeAfter } from './btrfs-calls.ts'
@@ -8,15 +10,34 @@ import { isSubvolume, refuseNested } from './subvolumes.ts'
 
 /** A snapshot may write this much itself, while the containers are frozen. That saves the commit of a flush. */
 const UNFLUSHED_BYTES_MAX = 2 * MIB
+/** The kernel reports a lost write only once. This is longer than the answer to that write can be held. */
+const FAILURE_KEPT_MS = 60_000
 
 /** Finds out whether a subvolume needs another snapshot. If so, it leaves little for that snapshot to write. */
 export class ChangeCheck {
   readonly #storage: PoolStorage
   /** The last comparison that has found no change, and the mount on which it was made. */
   #equal: { readonly key: string; readonly activity: ImageActivity | undefined } | null = null
+  #failure: { readonly text: string; readonly at: number } | null = null
 
   constructor(storage: PoolStorage) {
     this.#storage = storage
+  }
+
+  /** Flushes the pool. For an `awaited` round it throws if the pool may have lost a recent write, which a snapshot would not report. */
+  async flush(round: RoundKind | null): Promise<void> {
+    await flushPool(this.#storage.path).catch((error) => {
+      this.#failure = { text: messageOf(error), at: performance.now() }
+      throw error
+    })
+    if (round !== 'awaited') return
+    // A pool that has turned read-only after an error drops its last writes, and its flush reports nothing.
+    await access(this.#storage.path, constants.W_OK)
+    if (this.#failure !== null && performance.now() - this.#failure.at < FAILURE_KEPT_MS)
+      throw new PoolError(
+        'POOL_FAILED',
+        `the pool has just lost a write (${this.#failure.text}); check its disk`,
+      )
   }
 
   /** Tells whether a subvolume is certain to be equal to a snapshot. @throws PoolError if it contains another subvolume */
@@ -32,9 +53,7 @@ export class ChangeCheck {
     const unwrittenBytes = activity?.unwrittenBytes ?? Number.POSITIVE_INFINITY
     const mayOmitFlush = round === 'awaited' && last !== null && unwrittenBytes <= UNFLUSHED_BYTES_MAX
     if (mayOmitFlush && (unwrittenBytes > 0 || (await hasChangeAfter(live, last.createdIn)))) return false
-    await flushPool(path)
-    // A pool that has turned read-only after an error drops its last writes, and its flush reports nothing.
-    if (round === 'awaited') await access(path, constants.W_OK)
+    await this.flush(round)
     if (last?.parentUuid !== live.uuid) return false
     // Any write after the snapshot belongs to a later transaction.
     if ((await describeSubvolume(path)).generation > last.createdIn) return false

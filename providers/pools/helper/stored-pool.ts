@@ -8,7 +8,7 @@ import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
 import type { PoolContents, PoolSpace, RoundKind } from '../pool.ts'
 import { checkedName, type FreezeTarget, type KnownContainers, SNAPSHOT_NAME } from '../protocol.ts'
-import { commitDeletions, createSnapshot, destroySubvolume, flushPool } from './btrfs-calls.ts'
+import { commitDeletions, createSnapshot, destroySubvolume } from './btrfs-calls.ts'
 import { ChangeCheck } from './change-check.ts'
 import { Copier, type PathCopyOrder } from './copier.ts'
 import { GROUPS, isRunning, startsToken, whileFrozen } from './freezer.ts'
@@ -110,12 +110,13 @@ export class StoredPool {
     epoch: number,
     name: string,
     { token, targets }: KnownContainers,
+    round: RoundKind,
   ): Promise<{ pauseMs: number; isConfirmed: boolean } | null> {
     const areSame = async (): Promise<boolean> => (await startsToken()) === token && targets.every(isRunning)
     if (!(await areSame())) return null
     const pauseMs = await this.draftSnapshot(call, epoch, name, targets)
     const isConfirmed = await areSame()
-    if (isConfirmed) await this.confirmSnapshot(call, name)
+    if (isConfirmed) await this.confirmSnapshot(call, name, round)
     return { pauseMs, isConfirmed }
   }
 
@@ -148,19 +149,20 @@ export class StoredPool {
     epoch: number,
     name: string,
     ids: readonly string[],
+    round: RoundKind | null,
   ): Promise<number> {
     const pauseMs = await this.draftSnapshot(call, epoch, name, processesOf(GROUPS, ids))
-    await this.confirmSnapshot(call, name)
+    await this.confirmSnapshot(call, name, round)
     return pauseMs
   }
 
-  confirmSnapshot(call: HelperCall, name: string): Promise<void> {
+  confirmSnapshot(call: HelperCall, name: string, round: RoundKind | null): Promise<void> {
     const [draft, snapshot] = [this.#snapshot(name, DRAFT), this.#snapshot(name)]
     return this.#change(call, () =>
       this.#hiding(snapshot, async () => {
         if (!this.#drafts.delete(draft)) throw new PoolError('POOL_AWAY', 'the snapshot was interrupted')
         await rename(draft, snapshot)
-        await syncPath(this.#snapshots)
+        await (round === 'awaited' ? this.#changeCheck.flush(round) : syncPath(this.#snapshots))
       }),
     )
   }
@@ -246,7 +248,7 @@ export class StoredPool {
   async #isStored(path: string): Promise<boolean> {
     const isThere = await exists(path)
     if (isThere && this.#unsynced.has(path)) {
-      await flushPool(this.#path)
+      await this.#changeCheck.flush(null)
       await access(this.#path, constants.W_OK)
     }
     this.#unsynced.delete(path)

@@ -8,6 +8,7 @@ import { PoolSite } from './site.ts'
 import { snapshotScenarios } from './snapshots.ts'
 import { streamScenarios } from './streams.ts'
 import { upgradeScenario } from './upgrade.ts'
+import { writeErrorScenarios } from './write-errors.ts'
 
 t.setTimeout(480_000)
 t.test('pools on a real Docker engine', { timeout: 480_000 }, async (t) => {
@@ -20,6 +21,7 @@ t.test('pools on a real Docker engine', { timeout: 480_000 }, async (t) => {
   await fileScenarios(t, site)
   await diskScenarios(t, site)
   await formatScenarios(t, site)
+  await writeErrorScenarios(t, site.folder)
   await upgradeScenario(t, site)
   await faultScenarios(t, site)
 })
