@@ -10,7 +10,14 @@
 
 import type { Versioned } from '../../../consensus/records/record.ts'
 import type { SecuredCopy } from '../data/standby/cycles.ts'
-import { epochOf, isBeingTakenOver, isPooled, type PooledProject, withStandby } from '../model/pooled.ts'
+import {
+  epochOf,
+  isBeingTakenOver,
+  isPooled,
+  type PooledProject,
+  runsWithoutRoute,
+  withStandby,
+} from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { type LocalWritesState, ROUND_MS, type WritesState } from '../model/standby.ts'
 import type { Cluster } from '../schedule/cluster.ts'
@@ -154,7 +161,7 @@ export class HeldWrites {
       condition === 'leaving' ||
       (condition === 'doubtful' && this.#isSilent) ||
       nowMs - this.#waitingSinceMs >= WAIT_MS_MAX
-    if (this.#isRewound) return 'alone'
+    if (this.#isRewound || (writes !== 'alone' && runsWithoutRoute(project))) return 'alone'
     if (writes !== 'alone' && isLost) return needsTakeover(project, cluster) ? null : 'alone'
     if (writes === 'confirming') return null
     if (condition !== 'well' || !isGated(project, cluster)) this.#forgetTrial()

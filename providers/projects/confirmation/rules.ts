@@ -1,6 +1,13 @@
 /* What a record and the cluster mean for the answers that a host holds. `held-writes.ts` acts on it. */
 
-import { dataHolderOf, epochOf, isBeingTakenOver, isPooled, type PooledProject } from '../model/pooled.ts'
+import {
+  dataHolderOf,
+  epochOf,
+  isBeingTakenOver,
+  isPooled,
+  type PooledProject,
+  runsWithoutRoute,
+} from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { copiesOf, isRemoved } from '../model/record.ts'
 import { type Cluster, currentReport, nodeOf, sicknessOf } from '../schedule/cluster.ts'
@@ -32,7 +39,7 @@ export function confirmsOn(project: Project | null | undefined, node: string): p
 /** Tells whether the holder has replaced all containers from before the option, and every Traefik knows the new ones. */
 export function isGated(project: PooledProject, cluster: Cluster): boolean {
   const [copy] = copiesOf(project)
-  if (copy?.holdsAnswers !== true || copy.version === null) return false
+  if (copy?.holdsAnswers !== true || copy.version === null || runsWithoutRoute(project)) return false
   // A copy can be `sick` in the middle of an update, while old containers still serve.
   return currentReport(project, copy, cluster)?.state === 'ready'
 }

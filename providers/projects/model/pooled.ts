@@ -1,7 +1,7 @@
 import { backoffMs } from '../../../runtime/backoff.ts'
 import { operationOf } from './operation.ts'
 import type { Project } from './project.ts'
-import { copiesOf, without } from './record.ts'
+import { copiesOf, versionOf, without } from './record.ts'
 import type { DataEpoch, Standby } from './standby.ts'
 
 const EPOCHS_KEPT = 10
@@ -49,6 +49,12 @@ export function withStandby(project: PooledProject, fields: Partial<Standby>): P
 /** Tells whether `--confirm-writes` allows an automatic takeover now. It is true for a project without that option. */
 export function allowsTakeover({ standby }: Pick<Project, 'standby'>): boolean {
   return standby?.writes === undefined || standby.writes === 'confirming'
+}
+
+/** Tells whether the holder's version has no answers that could be held. A rollback can bring one back from before `--confirm-writes`. */
+export function runsWithoutRoute(project: Project): boolean {
+  const version = versionOf(project, copiesOf(project)[0]?.version ?? null)
+  return version?.shape.services.every(({ isRouted, isJob }) => !isRouted || isJob) === true
 }
 
 /** Tells whether a takeover has begun and not switched yet. The standby may then have chosen its snapshot, so later writes would be lost. */

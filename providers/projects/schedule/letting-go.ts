@@ -44,7 +44,7 @@ export function nextStage(project: Project, host: SickHost, cluster: Cluster): S
 }
 
 /** Tells whether another host would run the project once its lease is free. */
-function hasSuccessor(project: Project, { node, quietMs }: SickHost, cluster: Cluster): boolean {
+function hasSuccessor(project: Project, { node, cause, quietMs }: SickHost, cluster: Cluster): boolean {
   if (!cluster.isSettled || project.wanted !== 'running') return false
   const copy = project.assignments.find((each) => each.node === node && each.role === undefined)
   // A user has given the project to another host, which waits for the lease.
@@ -62,6 +62,8 @@ function hasSuccessor(project: Project, { node, quietMs }: SickHost, cluster: Cl
   if (statusOf(cluster, standby ?? '') !== 'up' || !couldStandbyStart(project, cluster)) return false
   if (hasCurrentCopy(project, standby, cluster)) return true
   const { newestEpoch, copiedAtMs } = poolReportOf(project, standby, cluster) ?? {}
-  if (quietMs === null || copiedAtMs == null || newestEpoch !== epochOf(project)) return false
-  return cluster.nowMs - quietMs - copiedAtMs <= LOSS_MS_MAX
+  if (copiedAtMs == null || newestEpoch !== epochOf(project)) return false
+  // The standby accepts a confirmed copy of any age, and a project that can no longer write gains nothing by staying.
+  if (project.standby.writes === 'confirming') return cause === 'disk' || quietMs !== null
+  return quietMs !== null && cluster.nowMs - quietMs - copiedAtMs <= LOSS_MS_MAX
 }

@@ -1,7 +1,14 @@
 import { lasting } from '../../../../runtime/words.ts'
 import { operationOf } from '../../model/operation.ts'
 import { lackedOn } from '../../model/pool-contents.ts'
-import { allowsTakeover, dataHolderOf, epochOf, isPooled, type PooledProject } from '../../model/pooled.ts'
+import {
+  allowsTakeover,
+  dataHolderOf,
+  epochOf,
+  isPooled,
+  type PooledProject,
+  runsWithoutRoute,
+} from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
 import { type Cluster, currentReport, nodeOf, sicknessOf, statusOf, troubleOf } from '../cluster.ts'
@@ -78,6 +85,11 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
   const lacked = lackedOn(project, node)
   const copy = `${node} has a current copy${lacked ? ` without ${lacked}` : ''}`
   if (project.wanted === 'running' && !allowsTakeover(project)) {
+    if (runsWithoutRoute(project) && project.rollout === null)
+      return [
+        'alone',
+        `${copy}, but the running version has no route whose writes could be confirmed; deploy one, or deploy with --no-confirm-writes`,
+      ]
     const isStarting = copiesOf(project).some(
       (each) => (currentReport(project, each, cluster)?.state ?? 'working') === 'working',
     )

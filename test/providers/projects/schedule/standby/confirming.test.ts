@@ -1,8 +1,11 @@
 import t from 'tap'
 import { type PooledProject, withEpoch, withStandby } from '../../../../../providers/projects/model/pooled.ts'
+import type { PoolReport } from '../../../../../providers/projects/model/standby.ts'
+import { nextStage } from '../../../../../providers/projects/schedule/letting-go.ts'
 import { moved } from '../../../../../providers/projects/schedule/move-command.ts'
 import { takenOver } from '../../../../../providers/projects/schedule/standby/commands.ts'
 import { takeOver as takeOverByItself } from '../../../../../providers/projects/schedule/standby/takeover.ts'
+import { content, VOLUME } from '../model.ts'
 import { StandbyModel } from './model.ts'
 import type { ModelWriters } from './model-writers.ts'
 import { shutDown } from './shutdowns.ts'
@@ -150,4 +153,36 @@ t.test('a new epoch and a recovered cluster do not trust confirming', async (t) 
     [after(true), after(false)],
     [{ move: { kind: 'takeover' } }, { move: null, standby: { writes: 'alone' } }],
   )
+})
+
+t.test('a read-only holder lets go of a confirmed copy of any age', async (t) => {
+  const { model } = confirming()
+  const { cluster, record } = model
+  const report = model.pools.get('n2') as PoolReport
+  model.pools.set('n2', { ...report, currentEpoch: null, copiedAtMs: model.nowMs - 600_000 })
+  const host = {
+    node: 'n1',
+    stage: 'waiting',
+    sickMs: 200_000,
+    processes: 'some',
+    quietMs: null,
+    hasSent: false,
+  } as const
+  t.equal(nextStage(record, { ...host, cause: 'disk' }, cluster), 'stopping')
+  t.equal(
+    nextStage(record, { ...host, cause: 'engine' }, cluster),
+    'no-successor',
+    'these containers still write',
+  )
+})
+
+t.test('a version without a route, as after a rollback, is alone and says why', async (t) => {
+  const { model, writers } = confirming()
+  const { shape } = content('good', { data: [VOLUME], isRouted: false })
+  model.command((old) => ({ ...old, versions: old.versions.map((each) => ({ ...each, shape })) })).pass(20)
+  t.match(
+    [writers.states, model.status],
+    [['alone'], { state: 'alone', text: /has no route.*--no-confirm-writes/ }],
+  )
+  t.equal(model.deploy('routed').pass(25).status?.state, 'armed')
 })
