@@ -61,6 +61,8 @@ export class Writer {
   readonly token: string
   readonly #enter: readonly string[]
   readonly #git: readonly string[]
+  /** Whether the lab asks all agents for their findings while its writes fail, which takes processor time. */
+  isWatched = true
   readonly #curl: readonly string[]
   readonly #address: string
   readonly #announce: (at: number, failure: string | null) => void
@@ -190,7 +192,7 @@ export class Writer {
     const [program = '', ...words] = this.#curl
     const at = nowMs()
     const { code, out, err } = await runCommand(program, [...words, ...options], { timeoutMs: 120_000 })
-    this.#announce(at, code === 0 ? null : err.trim().slice(0, 200))
+    if (this.isWatched) this.#announce(at, code === 0 ? null : err.trim().slice(0, 200))
     if (code !== 0) throw new Error(`${options.at(-1)}: ${err.slice(0, 200)}${out.slice(0, 300)}`)
     return out
   }

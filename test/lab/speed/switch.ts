@@ -15,6 +15,8 @@ export const SWITCH: Scene<ProjectSite> = {
     const { rounds, tell } = site.options
     using gitea = new Gitea(site, 'postgres')
     await gitea.start('--on n2')
+    // Those questions would slow down only one side of the comparison.
+    gitea.writer.isWatched = false
     const times = new Map<string, number[]>()
     const measure = async (what: string, act: () => Promise<unknown>): Promise<void> => {
       const { gapMs } = await gitea.writer.during(() => act().then(() => gitea.armed()))
