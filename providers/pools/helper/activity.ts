@@ -57,8 +57,8 @@ export class ImageActivity {
       }
       const descriptor = this.#files.get(name) ?? null
       if (descriptor === null) return null
-      const length = readSync(descriptor, text, 0, text.length, 0)
-      return Number(text.toString('latin1', 0, length).trim().split(/ +/)[field])
+      const line = text.toString('latin1', 0, readSync(descriptor, text, 0, text.length, 0))
+      return Number(field === 0 ? line : line.trim().split(/ +/)[field])
     } catch {
       return null
     }

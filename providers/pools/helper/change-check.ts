@@ -17,7 +17,12 @@ const FAILURE_KEPT_MS = 60_000
 export class ChangeCheck {
   readonly #storage: PoolStorage
   /** The last comparison that has found no change, and the mount on which it was made. */
-  #equal: { readonly key: string; readonly activity: ImageActivity | undefined } | null = null
+  #equal: {
+    readonly path: string
+    readonly snapshot: string | null
+    readonly transaction: number
+    readonly activity: ImageActivity | undefined
+  } | null = null
   #failure: { readonly text: string; readonly at: number } | null = null
 
   constructor(storage: PoolStorage) {
@@ -40,13 +45,18 @@ export class ChangeCheck {
       )
   }
 
+  /** Tells from the kernel's counters that the last result of `isUnchanged` still holds. */
+  isAtRest(path: string, snapshot: string | null): boolean {
+    const [equal, { activity }] = [this.#equal, this.#storage]
+    if (equal?.path !== path || equal.snapshot !== snapshot || equal.activity !== activity) return false
+    // The flush of that comparison has committed its transaction, so any change since then would have begun another one.
+    return activity?.restingTransaction === equal.transaction
+  }
+
   /** Tells whether a subvolume is certain to be equal to a snapshot. @throws PoolError if it contains another subvolume */
   async isUnchanged(path: string, snapshot: string | null, round: RoundKind | null): Promise<boolean> {
     const { activity } = this.#storage
     const resting = activity?.restingTransaction ?? null
-    const key = `${path} ${snapshot} ${resting}`
-    // The flush of that comparison has committed this transaction, so any change since then would have begun another one.
-    if (round === 'regular' && this.#equal?.key === key && this.#equal.activity === activity) return true
     const live = await describeSubvolume(path)
     await refuseNested(live)
     const last = snapshot !== null && (await isSubvolume(snapshot)) ? await describeSubvolume(snapshot) : null
@@ -57,7 +67,7 @@ export class ChangeCheck {
     if (last?.parentUuid !== live.uuid) return false
     // Any write after the snapshot belongs to a later transaction.
     if ((await describeSubvolume(path)).generation > last.createdIn) return false
-    this.#equal = resting === null ? null : { key, activity }
+    this.#equal = resting === null ? null : { path, snapshot, transaction: resting, activity }
     return true
   }
 }

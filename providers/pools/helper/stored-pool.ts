@@ -93,8 +93,9 @@ export class StoredPool {
     const live = this.#live(epoch)
     return this.#change(call, async () => {
       await this.#deleteStaleDrafts()
-      if (await this.#isStored(this.#snapshot(name))) return 'exists'
       const last = unlessSameAs === null ? null : this.#snapshot(unlessSameAs)
+      if (round === 'regular' && this.#changeCheck.isAtRest(live, last)) return 'unchanged'
+      if (await this.#isStored(this.#snapshot(name))) return 'exists'
       return (await this.#changeCheck.isUnchanged(live, last, round)) ? 'unchanged' : 'changed'
     })
   }

@@ -50,6 +50,8 @@ const PATIENCE_MS = 10_000
 const PROBLEM_KEPT_MS = 60_000
 /** The interval of the holder's own snapshots while no standby asks for any. */
 const HISTORY_MS = 60_000
+/** How often an unchanged pool is measured and pruned. With one round added, this is within the time of `staysReady`. */
+const RESTING_MS = 18_000
 /** The containers of plain Compose are gone within seconds, whereas a name that is taken may stay so. */
 const SHOW_RETRY = { firstMs: 2_000, maxMs: 60_000 }
 
@@ -67,6 +69,7 @@ export class PoolKeeper {
   #project: Project
   #isHurried = false
   #announced = ''
+  #tidied: { readonly atMs: number; readonly newest: string | undefined } = { atMs: 0, newest: undefined }
   #attempt = new AbortController()
   #failingSinceMs: number | null = null
   #problem: { readonly text: string; readonly atMs: number } | null = null
@@ -247,6 +250,27 @@ export class PoolKeeper {
   async #tend(signal: AbortSignal): Promise<void> {
     const { pool, project } = this
     if (!isPooled(project) || isRemoved(project) || pool.newestEpoch > epochOf(project)) return
+    if (!this.#isResting) await this.#makeRoom(project, signal)
+    if (this.#isHolder) return this.#hold(project, signal)
+    await pool.retire(project, signal)
+    const isNeeded = replicasOf(project).includes(pool.host.node) || pool.unsent.length > 0 || move !== null
+    if (!isNeeded && this.#with.hasCurrentStandby(project)) await pool.delete(signal)
+  }
+
+  /** The rounds find no change, and the pool had room a short while ago. */
+  get #isResting(): boolean {
+    const { pool, project } = this
+    const [{ uptimeMs }, { atMs, newest }] = [pool.host.now(), this.#tidied]
+    const isSame = project.move === null && newest !== undefined && pool.snapshots.at(-1)?.name === newest
+    // Only the standby's requests tell a holder that its data have not changed.
+    const isWatched = this.#isHolder
+      ? uptimeMs - this.cycles.progressAtMs < 2 * ROUND_MS
+      : this.#failingSinceMs === null
+    return isSame && isWatched && pool.space?.pressure === 'none' && uptimeMs - atMs < RESTING_MS
+  }
+
+  async #makeRoom(project: PooledProject, signal: AbortSignal): Promise<void> {
+    const { pool } = this
     if (pool.exists) pool.space = await pool.files.maintain(signal, project.standby.writes !== undefined)
     // A move may have named any snapshot as the base of the next epoch.
     const { move } = this.#project
@@ -257,10 +281,7 @@ export class PoolKeeper {
       isPrunable ? prunableIn(pool, project) : prunableInMove(pool, project, this.#project),
       signal,
     )
-    if (this.#isHolder) return this.#hold(project, signal)
-    await pool.retire(project, signal)
-    const isNeeded = replicasOf(project).includes(pool.host.node) || pool.unsent.length > 0 || move !== null
-    if (!isNeeded && this.#with.hasCurrentStandby(project)) await pool.delete(signal)
+    this.#tidied = { atMs: pool.host.now().uptimeMs, newest: pool.snapshots.at(-1)?.name }
   }
 
   async #hold(project: PooledProject, signal: AbortSignal): Promise<void> {
