@@ -10,6 +10,7 @@ import { SICK_GROUPS } from './ordinary/sick.ts'
 import { SLOW } from './ordinary/slow.ts'
 import { TRUTH } from './ordinary/truth.ts'
 import { TWO_HOSTS, TWO_HOSTS_BOOTS } from './ordinary/two-hosts.ts'
+import { TWO_HOSTS_CONFIRM } from './ordinary/two-hosts-confirm.ts'
 import { PEOPLE } from './people/group.ts'
 import { PORT_GROUPS } from './ports/groups.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
@@ -38,13 +39,21 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { name: 'sick', what: 'all groups that begin with sick-', groups: SICK_GROUPS },
   { ...SPLIT, groups: SPLIT_GROUPS },
   { ...DAILY, groups: DAILY_GROUPS },
-  ...[...CONFIRM_GROUPS, TWO_HOSTS, TWO_HOSTS_BOOTS, PUBLIC, ...PORT_GROUPS, PROVIDER, LOGIN, PEOPLE].map(
-    (group) => ({
-      name: group.name,
-      what: group.what,
-      groups: [group],
-    }),
-  ),
+  ...[
+    ...CONFIRM_GROUPS,
+    TWO_HOSTS,
+    TWO_HOSTS_BOOTS,
+    TWO_HOSTS_CONFIRM,
+    PUBLIC,
+    ...PORT_GROUPS,
+    PROVIDER,
+    LOGIN,
+    PEOPLE,
+  ].map((group) => ({
+    name: group.name,
+    what: group.what,
+    groups: [group],
+  })),
   { ...TRUST, groups: TRUST_GROUPS },
   { name: TRUTH.name, what: TRUTH.what, groups: [TRUTH] },
   { ...BACKUP, groups: BACKUP_GROUPS },
