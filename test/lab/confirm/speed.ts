@@ -34,7 +34,7 @@ type Figure = keyof typeof FIGURES
 type Turn = Record<Figure, number>
 
 export const COST: Scene<ProjectSite> = {
-  what: 'confirming adds less than 100 ms to a write, and at most a tenth to a read',
+  what: 'writes stay confirmed while their cost is measured',
   async play(site) {
     using plain = new Gitea(site)
     using confirmed = new Gitea(site, undefined, { isSecond: true })
