@@ -253,7 +253,8 @@ export class PoolKeeper {
     if (!this.#isResting) await this.#makeRoom(project, signal)
     if (this.#isHolder) return this.#hold(project, signal)
     await pool.retire(project, signal)
-    const isNeeded = replicasOf(project).includes(pool.host.node) || pool.unsent.length > 0 || move !== null
+    const isNeeded =
+      replicasOf(project).includes(pool.host.node) || pool.unsent.length > 0 || this.#project.move !== null
     if (!isNeeded && this.#with.hasCurrentStandby(project)) await pool.delete(signal)
   }
 

@@ -63,9 +63,9 @@ async function pair(t: Test, serve?: (socket: Socket) => unknown) {
       pools: { get: () => files, list: async () => [POOL] },
       now: () => ({ bootId: 'boot', uptimeMs: 0, wallMs: Date.now() }),
     }
-    const store = { projects: { values: new Map([['shop', RECORD]]) } }
-    const standbys = new Standbys(host, { connect: dial, store, onChange: () => {} })
-    return { files, standbys, keeper: standbys.keeperOf(RECORD) }
+    const store = { projects: { values: new Map([['shop', RECORD]]) }, pools: { values: new Map() } }
+    const standbys = new Standbys(host, { connect: dial, store, isAlive: () => true, onChange: () => {} })
+    return { files, store, standbys, keeper: standbys.keeperOf(RECORD) }
   })
   t.teardown(async () => {
     for (const { standbys, keeper } of [b, a]) await standbys.stop().then(() => keeper.pool.sync.delete())
@@ -173,4 +173,12 @@ t.test('bytes are progress, unless the transfer before has failed', async (t) =>
   t.equal(cycles.progressAtMs, 1)
   again.acknowledge({ replica: 'b', epoch: 1 })
   t.equal(cycles.progressAtMs, 2)
+})
+
+t.test('a former standby deletes its pool once its successor has a current copy', async (t) => {
+  const { b } = await pair(t)
+  const deletions = t.capture(b.keeper.pool, 'delete', async () => {})
+  b.store.pools.values.set('shop/c', { pool: POOL, currentEpoch: 1 })
+  b.keeper.take({ ...RECORD, standby: { ...RECORD.standby, node: 'c' } })
+  await t.resolves(until(() => deletions.calls.length > 0))
 })
