@@ -1,17 +1,21 @@
 import type { Timers } from '../../../runtime/clock.ts'
 import { wait } from '../../../runtime/wait.ts'
-import { withEarlyPass } from '../../docker/engine/container.ts'
+import { type Container, withEarlyPass } from '../../docker/engine/container.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
 import { refusalIn } from '../../docker/engine/refusals.ts'
 import type { FirstCheck } from '../model/health-limit.ts'
 import type { Traffic } from './collaborators.ts'
-import type { ProjectContainer } from './containers.ts'
 import type { ImageCheck } from './plan/start-interval.ts'
 
 interface EarlyCheckCollaborators {
   readonly engine: Pick<DockerEngine, 'use'>
   readonly traffic: Pick<Traffic, 'setEarlyPass'>
   readonly timers: Timers
+}
+
+interface StartingContainer extends Container {
+  readonly isUp: boolean
+  readonly check: FirstCheck | null
 }
 
 /** One run of a container. */
@@ -39,7 +43,7 @@ export class EarlyChecks {
   }
 
   /** Begins to check a container that is still starting, once for each of its runs. */
-  begin({ id, startedAt, isUp, health, check }: ProjectContainer): void {
+  begin({ id, startedAt, isUp, health, check }: StartingContainer): void {
     if (!isUp || health?.status !== 'starting' || check === null) return
     if (this.#runs.get(id)?.startedAt === startedAt) return
     const run = { id, startedAt, ...check, hasPassed: false }
@@ -49,7 +53,7 @@ export class EarlyChecks {
   }
 
   /** Returns the container as healthy if an early pass counts for it now. */
-  apply(container: ProjectContainer): ProjectContainer {
+  apply<T extends Container>(container: T): T {
     const run = this.#runs.get(container.id)
     return withEarlyPass(container, run?.hasPassed ? run.startedAt : undefined)
   }
