@@ -43,11 +43,16 @@ export function lossForGood(record: Project, lost: ReadonlySet<string>, present:
     .sort((a, b) => b.ms - a.ms || 0)
   if (worst === undefined) return null
   const { node, remains, ms, lacks } = worst
+  const standby = record.standby?.node ?? ''
+  const ifGone =
+    standbyAgeOf(record, present) !== null && !survives(standby, lost, present)
+      ? `if neither ${node} nor its standby ${standby} returns`
+      : `if ${node} never returns`
   return {
     when: 'host-never-returns',
     remains,
     seconds: remains === 'nothing' ? null : secondsOf(ms),
-    text: `if ${node} never returns, it loses ${lacks}`,
+    text: `${ifGone}, it loses ${lacks}`,
   }
 }
 
@@ -73,17 +78,14 @@ function newestCopyOf(
   lost: ReadonlySet<string>,
   present: Present,
 ): RemainingCopy {
-  // A host that is down already may be gone for good too.
-  const remains = (node: string): boolean =>
-    !lost.has(node) && nodeOf(present.cluster, node)?.isAlive === true
   const backups = present.facts
     .backupsOf(record, home)
-    .filter(({ node }) => node === null || remains(node))
+    .filter(({ node }) => node === null || survives(node, lost, present))
     .map(({ atMs }): RemainingCopy => {
       const ms = present.cluster.nowMs - atMs
       return { remains: 'backup', ms, lacks: `${writesText(ms)}, which no remaining backup has` }
     })
-  const standby = remains(record.standby?.node ?? '') ? standbyCopyOf(record, present) : []
+  const standby = survives(record.standby?.node ?? '', lost, present) ? standbyCopyOf(record, present) : []
   const [newest] = [...standby, ...backups].sort((a, b) => a.ms - b.ms)
   return (
     newest ?? {
@@ -92,6 +94,11 @@ function newestCopyOf(
       lacks: 'all its data there, since no backup remains that this cluster has made',
     }
   )
+}
+
+/** A host that is down already may be gone for good too. */
+function survives(node: string, lost: ReadonlySet<string>, { cluster }: Present): boolean {
+  return !lost.has(node) && nodeOf(cluster, node)?.isAlive === true
 }
 
 function standbyCopyOf(record: Project, present: Present): readonly RemainingCopy[] {

@@ -192,7 +192,7 @@ export const PROJECT_CODES = {
     severity: 'fail',
     afterMs: 5000,
     meaning:
-      'The holder of a project with `--confirm-writes` acknowledges no writes. Its standby does not confirm them, and it needs a quorum to go on alone. Reads are still answered.',
+      'The holder of a project with `--confirm-writes` acknowledges no writes. Its standby does not confirm them, and it needs a quorum to go on alone. Reads are answered as long as the project runs.',
     remedy: 'Bring back the standby and the voters that `constellation status` names.',
   },
   'project-unsent-writes': {

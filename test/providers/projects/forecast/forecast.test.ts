@@ -158,7 +158,7 @@ t.test('a standby takes over unless it is manual, lagging or lost', async (t) =>
   t.match(forecastsOf(model.cluster, ['n1', 'n2']), [
     {
       cause: 'standby-lost',
-      data: { remains: 'nothing' },
+      data: { remains: 'nothing', text: 'if neither n1 nor its standby n2 returns' },
       remedies: [{ command: `${DEPLOY} --standby-on n3` }, Object],
     },
   ])

@@ -58,26 +58,31 @@ export function unprotected(facts: ProjectFacts): readonly Finding[] {
   if (status?.state !== 'alone' && status?.state !== 'filling') return []
   const { state, holder, node, text } = status
   const subject = project.name
-  if ((poolReportOf(project, node, cluster)?.newestEpoch ?? 0) > epochOf(project)) {
+  const copiedEpoch = poolReportOf(project, node, cluster)?.newestEpoch ?? 0
+  if (copiedEpoch > epochOf(project)) {
     const seen = `${node} has newer data of ${titleOf(project)} than its holder ${holder}, and receives no copies`
     const remedy = `To go on with the data of ${node}, run \`sudo constellation projects takeover NAME\`. Those of ${holder} are then kept as unsent writes, which you can restore.`
     return [finding('project-standby-lagging', { node, subject, seen, remedy })]
   }
-  const unfit = statusOf(cluster, node ?? '') === 'up' ? whyUnfitStandby(project, node, cluster) : null
+  const isUp = statusOf(cluster, node ?? '') === 'up'
+  const unfit = isUp ? whyUnfitStandby(project, node, cluster) : null
   if (unfit !== null) {
     const what = `${titleOf(project)} would not survive the loss of ${holder}`
     const summary = `${what}, because its standby ${node} cannot start it`
     return [finding('project-standby-unfit', { node, subject, ...explained(what, unfit), summary })]
   }
   const last = project.outcomes.findLast(({ kind }) => kind !== undefined)
-  if (last?.kind === 'takeover' && last.result === 'done' && cluster.nowMs - last.atMs < TAKEOVER_TOLD_MS) {
+  const isTakenOver =
+    last?.kind === 'takeover' && last.result === 'done' && cluster.nowMs - last.atMs < TAKEOVER_TOLD_MS
+  // The loss of a standby that has had a copy since the takeover is another failure.
+  if (isTakenOver && (isUp || copiedEpoch < epochOf(project))) {
     const seen = `${holder} has taken over ${titleOf(project)} with its standby copy`
     // The outcome says whether writes were being confirmed at that time.
     const told = project.standby.writes ? explained(seen, last.text) : { seen }
     return [finding('project-taken-over', { node: null, subject, ...told })]
   }
   if (state === 'filling' || (project.standby.writes && isStandbyReady(project, cluster))) return []
-  if (node === null || statusOf(cluster, node) !== 'up') {
+  if (node === null || !isUp) {
     const seen = `${titleOf(project)} would not survive the loss of ${holder}: ${text}`
     return [finding('project-standby-missing', { node: node && ifCordoned(cluster, node), subject, seen })]
   }

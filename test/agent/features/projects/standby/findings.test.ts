@@ -58,13 +58,15 @@ t.test('a project that waits says how old its copy is', async (t) => {
 })
 
 t.test('a takeover is an event, and a finding while the project has no standby', async (t) => {
-  const { found, lose, change, record, world } = await watched(t)
+  const { found, lose, change, record, reportPool, world } = await watched(t)
   const move = { id: 't1', kind: 'takeover', from: 'n2', to: 'n1', step: 'starting', sinceMs: 0 } as const
   const after = endMove(record(), move, 'done', 'it runs on n1', Date.now())
   t.match(eventsBetween(record(), after), [{ text: 'has ended the takeover: it runs on n1' }])
   await change(after)
   t.same(found(), [])
   lose('n2')
+  t.match(found(), [{ code: 'project-standby-missing' }], 'the standby has had a copy since the takeover')
+  reportPool('n2', { newestEpoch: 0, currentEpoch: null })
   t.match(found(), [{ code: 'project-taken-over' }])
   world.aheadMs = 600_000
   t.match(found(), [{ code: 'project-standby-missing' }])
