@@ -104,6 +104,10 @@ export class HostPool implements Pool {
     return this.#ask('deleteSnapshots', [names], signal)
   }
 
+  flush(signal: AbortSignal): Promise<void> {
+    return this.#ask('flush', [], signal)
+  }
+
   send(name: string, parent: string | null, signal: AbortSignal): AsyncIterable<Buffer> {
     return this.#call('send', [name, parent], signal)
   }

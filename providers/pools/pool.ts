@@ -83,6 +83,8 @@ export interface Pool {
   /** Creates a snapshot, and returns for how many milliseconds containers were frozen. Returns null if nothing has changed. */
   snapshot(order: SnapshotOrder, signal: AbortSignal): Promise<number | null>
   deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void>
+  /** Brings all earlier writes to this host's disk. @throws PoolError if the pool may have lost one of them */
+  flush(signal: AbortSignal): Promise<void>
   /** Yields a snapshot as a compressed stream: only its difference to `parent`, if given. The parent may be the newer of the two. */
   send(name: string, parent: string | null, signal: AbortSignal): AsyncIterable<Buffer>
   /**

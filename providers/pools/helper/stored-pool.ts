@@ -182,6 +182,10 @@ export class StoredPool {
     })
   }
 
+  flush(call: HelperCall): Promise<void> {
+    return this.#change(call, () => this.#changeCheck.flush('awaited'))
+  }
+
   async send(call: HelperCall, name: string, parent: string | null): Promise<void> {
     await sendSnapshot(call, this.#snapshot(name), await this.#parent(parent))
   }

@@ -19,7 +19,7 @@ export class Confirmers {
     await Promise.all(this.#byProject.values().map((each) => each.stop()))
   }
 
-  /** Resolves once all that a project has written so far may be acknowledged. @throws ProjectError `PRJ_FAILED`, the reason of the signal */
+  /** Resolves once all that a project has written so far may be acknowledged. @throws as `ProjectConfirmer.confirm` */
   async confirm(project: string, signal: AbortSignal): Promise<void> {
     await this.#of(project).confirm(signal)
   }

@@ -1,7 +1,10 @@
 import type { Logger } from 'pino'
 import type { Timers } from '../../../runtime/clock.ts'
 import { Loop } from '../../../runtime/loop.ts'
+import { sharedRuns } from '../../../runtime/serial-queue.ts'
 import { abortable } from '../../../runtime/wait.ts'
+import { PoolError } from '../../pools/errors.ts'
+import type { Pool } from '../../pools/pool.ts'
 import type { Cycles, SecuredCopy } from '../data/standby/cycles.ts'
 import { ProjectError } from '../model/errors.ts'
 import type { PooledProject } from '../model/pooled.ts'
@@ -9,6 +12,11 @@ import type { Project } from '../model/project.ts'
 import type { ProjectStore } from '../model/store.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import { HeldWrites } from './held-writes.ts'
+
+interface OpenPool {
+  readonly pool: { readonly name: string; readonly files: Pick<Pool, 'flush'> }
+  readonly cycles: Pick<Cycles, 'secured' | 'progressAtMs'>
+}
 
 /** What the confirmation of writes needs of this host. */
 export interface ConfirmerCollaborators {
@@ -18,11 +26,7 @@ export interface ConfirmerCollaborators {
   /** Subscribes to changes of the members. Returns the function that ends the subscription. */
   readonly onMembers: (listener: () => void) => () => void
   /** Returns the `PoolKeeper` of a project; undefined until its pool is open. */
-  readonly keeperOf: (
-    project: string,
-  ) =>
-    | { readonly pool: { readonly name: string }; readonly cycles: Pick<Cycles, 'secured' | 'progressAtMs'> }
-    | undefined
+  readonly keeperOf: (project: string) => OpenPool | undefined
   /** The clock of `Cycles.progressAtMs`. */
   readonly now: () => number
   readonly timers: Timers
@@ -39,6 +43,8 @@ export class ProjectConfirmer {
   readonly #name: string
   readonly #with: ConfirmerCollaborators
   readonly #loop: Loop
+  readonly #stopping = new AbortController()
+  readonly #sharedFlush = sharedRuns(() => this.#flush())
   /** What the store had when the last read began; null if a read is due anyway. */
   #readAt: Project | undefined | null = null
   #isLooking = false
@@ -67,17 +73,35 @@ export class ProjectConfirmer {
   }
 
   async stop(): Promise<void> {
+    this.#stopping.abort()
     await this.#loop.stop()
     this.held.close()
   }
 
-  /** As `WriteConfirmer.confirm`. @throws ProjectError `PRJ_FAILED`, the reason of the signal */
+  /** As `WriteConfirmer.confirm`. @throws ProjectError `PRJ_FAILED`, PoolError, DockerError, the reason of the signal */
   async confirm(signal: AbortSignal): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<boolean>()
-    const giveUp = this.held.hold(resolve)
+    const { promise, resolve } = Promise.withResolvers<{ mayLeave: boolean; isAlone: boolean }>()
+    const giveUp = this.held.hold((mayLeave) => resolve({ mayLeave, isAlone: this.held.state === 'alone' }))
     if (!this.#isLooking && this.held.isWaiting) this.#loop.wake()
-    if (!(await abortable(promise, signal).finally(giveUp)))
-      throw new ProjectError('PRJ_FAILED', `"${this.#name}" may continue without this write`)
+    const { mayLeave, isAlone } = await abortable(promise, signal).finally(giveUp)
+    if (!mayLeave) throw new ProjectError('PRJ_FAILED', `"${this.#name}" may continue without this write`)
+    // No snapshot has brought this write to a disk, and the application may not have synced it.
+    while (isAlone && !(await abortable(this.#sharedFlush(), signal)))
+      await new Promise<void>((wake) => this.#with.timers.after(LOOK_MS, wake))
+  }
+
+  /** Returns false if the pool cannot be reached yet, as after a start of the agent. */
+  async #flush(): Promise<boolean> {
+    const { signal } = this.#stopping
+    signal.throwIfAborted()
+    const keeper = this.#with.keeperOf(this.#name)
+    try {
+      await keeper?.pool.files.flush(signal)
+      return keeper !== undefined
+    } catch (error) {
+      if (error instanceof PoolError && error.code === 'POOL_AWAY') return false
+      throw error
+    }
   }
 
   async #step(signal: AbortSignal): Promise<number> {

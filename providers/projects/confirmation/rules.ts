@@ -13,7 +13,7 @@ import { copiesOf, isRemoved } from '../model/record.ts'
 import { type Cluster, currentReport, nodeOf, sicknessOf } from '../schedule/cluster.ts'
 import { poolReportOf } from '../schedule/standby/choosing.ts'
 
-/** An answer may `pass` at once, must `wait` for the standby, or is `refused` because the project continues without its write. */
+/** An answer may `pass` without the standby, must `wait` for it, or is `refused` because the project continues without its write. */
 export type Treatment = 'pass' | 'wait' | 'refused'
 
 /** Returns what a host does with answers under a record that a leader has confirmed. Null stands for no record. */

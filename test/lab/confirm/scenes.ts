@@ -95,6 +95,15 @@ export const PROMISES: readonly Scene<ProjectSite>[] = [
     },
   ),
   underWriters(
+    'a holder without its standby loses no write in a power cut',
+    async (notes, { holder, standby }) => {
+      await standby.pullCable()
+      await notes.takesWrites()
+      await holder.cutPower()
+      await notes.site.mend()
+    },
+  ),
+  underWriters(
     'without a quorum and a standby, no write is acknowledged',
     async (notes, { holder, standby, third }) => {
       await Promise.all([standby.pullCable(), third.pullCable()])

@@ -163,6 +163,10 @@ export class Writer {
     this.writes = this.writes.filter((write) => !lost.includes(write))
   }
 
+  isAcknowledged(attachment: GiteaAttachment): boolean {
+    return this.writes.some(({ id }) => id === idOf(attachment))
+  }
+
   async remove(attachment: GiteaAttachment): Promise<void> {
     await this.#ask(`${REPOSITORY}/issues/1/assets/${attachment.id}`, 30, '-X', 'DELETE')
     this.forget(this.writes.filter(({ id }) => id === idOf(attachment)))

@@ -101,7 +101,7 @@ export const PROJECT_CODES = {
     meaning:
       'The host of a project with a standby is away, and the standby does not take over by itself: the takeover is manual, the copy is too old or out of reach, or the standby could not start the project.',
     remedy:
-      'Bring the host back, which loses nothing. Or make sure that it is off, and run `sudo constellation projects takeover NAME` to go on with the copy.',
+      'Bring the host back, which keeps all that has reached its disk. Or make sure that it is off, and run `sudo constellation projects takeover NAME` to go on with the copy.',
   },
   'project-holder-sick': {
     check: 'projects',

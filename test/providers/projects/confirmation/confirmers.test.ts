@@ -4,6 +4,7 @@ import t, { type Test } from 'tap'
 import type { Host } from '../../../../agent/contract/host.ts'
 import { offerConfirmer } from '../../../../agent/features/projects/wiring/own-data.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
+import { PoolError } from '../../../../providers/pools/errors.ts'
 import { Confirmers } from '../../../../providers/projects/confirmation/confirmers.ts'
 import { Cycles } from '../../../../providers/projects/data/standby/cycles.ts'
 import {
@@ -50,18 +51,19 @@ async function setUp(t: Test, writes: WritesState, leader: string | null = 'peer
   client.leader = leader
   const now = () => timers.now()
   const cycles = new Cycles(now)
+  const files = { flush: async () => {} }
   const start = (): Confirmers =>
     new Confirmers({
       ...{ node: 'n1', store, now, timers, log },
       clusterOf: () => MODEL.cluster,
       onMembers: () => () => {},
-      keeperOf: () => ({ pool: { name: RECORD.standby.pool }, cycles }),
+      keeperOf: () => ({ pool: { name: RECORD.standby.pool, files }, cycles }),
     })
   let confirmers = start()
   t.teardown(() => confirmers.stop())
   await pass()
   return {
-    ...{ client, timers, pass, put },
+    ...{ client, timers, files, pass, put },
     states: () => [store.projects.values.get('shop')?.standby?.writes, confirmers.states.get('shop')],
     async restart() {
       await confirmers.stop()
@@ -118,6 +120,25 @@ t.test('a starting agent does not trust its own copy of the record', async (t) =
   await pass(500)
   t.equal(held.is, 'released')
 })
+
+t.test(
+  "without the standby, an answer waits for a flush of the holder's pool that begins after it",
+  async (t) => {
+    const { files, answer, pass } = await setUp(t, 'alone')
+    const flushes = []
+    files.flush = () => new Promise((resolve, reject) => flushes.push({ resolve, reject }))
+    const answers = [await answer(), await answer(), await answer()]
+    const seen = () => pass(500).then(() => answers.map(({ is }) => is))
+    t.same(await seen(), ['held', 'held', 'held'], safety('nothing is on the disk yet'))
+    flushes[0].resolve()
+    t.same(await seen(), ['released', 'held', 'held'], safety('the first flush began too early'))
+    flushes[1].reject(new PoolError('POOL_AWAY', 'the helper is being replaced'))
+    t.same(await seen(), ['released', 'held', 'held'])
+    flushes[2].reject(new PoolError('POOL_FAILED', 'I/O error'))
+    t.same(await seen(), ['released', 'refused', 'refused'], safety('a lost write is not acknowledged'))
+    t.equal(flushes.length, 3, 'answers share a flush')
+  },
+)
 
 t.test('no answer leaves until alone is committed', async (t) => {
   const { client, answer, pass, states } = await setUp(t, 'confirming')

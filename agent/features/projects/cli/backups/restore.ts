@@ -9,6 +9,7 @@ import { call, pathOf } from '../calls.ts'
 import { warnAndConfirm } from '../changes.ts'
 import { resolveGroup } from '../groups.ts'
 import { restoreSnapshot } from '../standby/snapshots.ts'
+import { thenConfirming } from '../watching/standby-goal.ts'
 import { watchChange } from '../watching/watch.ts'
 import { connectWithTarget } from './access.ts'
 import type { ProjectRestoreOptions } from './choice.ts'
@@ -41,7 +42,7 @@ export async function runRestore(io: CliIo, address: string, options: ProjectRes
   const { project, backup } = dryRun
     ? await postRestore(api, name, { ...order, backup: idsOf(preview) })
     : preview
-  await watchChange(io, api, project, restoreGoal(project), options, { backup })
+  await watchChange(io, api, project, thenConfirming(restoreGoal(project)), options, { backup })
 }
 
 export function postRestore(
