@@ -8,7 +8,7 @@ import { upstreamOf } from '../../../../providers/projects/schedule/dependencies
 import { announcedStopOf, whyDown } from '../../../../providers/projects/schedule/eligibility.ts'
 import type { CopySummary } from '../../../../providers/projects/schedule/summary.ts'
 import { type ApplicationOutage, type Disruption, OUTAGE_STATES } from '../../../findings/outages.ts'
-import { observedStatus, type ProjectEvidence } from './status.ts'
+import { observedStatus, type ProjectEvidence, waitingWrites } from './status.ts'
 
 type RecordOutage = Omit<ApplicationOutage, 'kind' | 'name'>
 
@@ -51,7 +51,7 @@ function recordOutage(record: Project, evidence: ProjectEvidence): RecordOutage 
   const own = copies.filter(({ role }) => role !== 'spare')
   const disruptions = own.map((copy) => copyDisruption(record, copy, evidence))
   if (disruptions.includes(null)) {
-    const routes = observation?.ofRoutes(record.name) ?? null
+    const routes = observation?.ofRoutes(record.name) ?? waitingWrites(record, cluster)
     // Without a health check, a container looks fine before its program listens.
     const isUnproven = own.every((copy, index) => disruptions[index] !== null || copy.state === 'working')
     if (routes === null && record.move?.step === 'starting' && isUnproven)

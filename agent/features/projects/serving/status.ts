@@ -1,6 +1,7 @@
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import type { CopySummary, ProjectStatus } from '../../../../providers/projects/schedule/summary.ts'
+import type { Disruption } from '../../../findings/outages.ts'
 import { shownSummary } from '../api/detail.ts'
 import type { ProjectObservation } from './observation.ts'
 
@@ -36,9 +37,16 @@ export function observedStatus(
   if (status.state === 'starting') return withServingCopies(project, status, observation)
   if (status.state !== 'running' && status.state !== 'degraded') return status
   if (isStale) return { ...status, state: 'unknown', ready: 0 }
-  const routes = observation.ofRoutes(project.name)
+  const routes = observation.ofRoutes(project.name) ?? waitingWrites(project, cluster)
   if (routes === null || (status.state === 'degraded' && routes.state !== 'down')) return status
   return { ...status, state: routes.state, text: `${routes.cause}; its containers run` }
+}
+
+/** Tells that `--confirm-writes` lets no write be answered, from the loss of the standby until the holder has recorded it. */
+export function waitingWrites({ standby }: Project, cluster: Cluster): Disruption | null {
+  const { writes = 'alone', node = null } = standby ?? {}
+  if (writes === 'alone' || node === null || nodeOf(cluster, node)?.isAlive) return null
+  return { state: 'degraded', cause: `its writes wait for the standby ${node}, which is away` }
 }
 
 /** Counts the copies that serve while their hosts still work, as on the guard. The state stays, since scripts wait for `running` as the end of that work. */

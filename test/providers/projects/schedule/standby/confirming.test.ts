@@ -1,4 +1,6 @@
 import t from 'tap'
+import { projectOutages } from '../../../../../agent/features/projects/serving/outages.ts'
+import { observedStatus } from '../../../../../agent/features/projects/serving/status.ts'
 import { type PooledProject, withEpoch, withStandby } from '../../../../../providers/projects/model/pooled.ts'
 import type { PoolReport } from '../../../../../providers/projects/model/standby.ts'
 import { nextStage } from '../../../../../providers/projects/schedule/letting-go.ts'
@@ -45,6 +47,16 @@ t.test(
     }
   },
 )
+
+t.test('a project is not shown as running while its writes wait for a lost standby', async (t) => {
+  const { model } = confirming()
+  const observation = { ofCopy: () => null, ofRoutes: () => null }
+  const shown = ({ record, cluster }) => observedStatus(record, { cluster, mayBeStale: false, observation })
+  t.equal(shown(model).state, 'running')
+  t.match(shown(model.set('n2', 'off').pass(3)), { state: 'degraded', text: /writes wait.*n2/ })
+  t.match(projectOutages({ cluster: model.cluster, mayBeStale: false, observation }), [{ state: 'degraded' }])
+  t.equal(shown(model.pass(30)).state, 'running')
+})
 
 t.test('after alone only a user takes over, however young the copy is', async (t) => {
   const { model, writers } = confirming()
