@@ -66,6 +66,7 @@ export function allEntries(): readonly Entry[] {
     replay('confirm'),
     replay('every-host'),
     replay('configuration'),
+    replay('regrouped'),
     replay('two-hosts', '--hosts', '2'),
   ]
 }

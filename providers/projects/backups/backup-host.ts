@@ -13,7 +13,7 @@ export interface BackupHost extends DataHost {
   readonly restic: Restic
   readonly readManifest: ManifestReader
   readonly store: ProjectStore
-  readonly runner: Pick<Runner, 'admission' | 'copyOf' | 'loadDump' | 'sweepLoads'>
+  readonly runner: Pick<Runner, 'admission' | 'copyOf' | 'loadDump' | 'sweepLoads' | 'whichPortIsTaken'>
   readonly standbys: () => Standbys
   readonly images: Images
   readonly engineImages: EngineImages

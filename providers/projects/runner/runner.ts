@@ -33,6 +33,7 @@ import type { ImageAdmission, RunnerCollaborators } from './collaborators.ts'
 import { Copy } from './copy.ts'
 import type { DumpLoad, DumpLoads } from './dumps/loads.ts'
 import { HostWatch } from './fitness/host-watch.ts'
+import { type FixedPort, whichPortIsTaken } from './fitness/ports.ts'
 import { Folders, type Roots } from './folders.ts'
 import { withoutCopy } from './known-secrets.ts'
 import { idOf } from './plan/versions.ts'
@@ -194,6 +195,11 @@ export class Runner {
   /** Returns the copy of a project, once the runner has started. */
   copyOf(name: string): Copy | undefined {
     return this.#isRunning ? this.#copies.get(name)?.copy : undefined
+  }
+
+  /** Names the first of these ports that something other than the project has on this host; null if there is none. @throws DockerError */
+  async whichPortIsTaken(project: string, ports: readonly FixedPort[]): Promise<string | null> {
+    return ports.length === 0 ? null : whichPortIsTaken(project, ports, await this.#host.occupants(true))
   }
 
   /** Loads a dump into new data, in a temporary container. The project needs no copy here. @throws as `DumpLoads.load` */

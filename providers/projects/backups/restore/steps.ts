@@ -17,7 +17,7 @@ import { type DataLocations, leftBehindText, placeText, volumeLabels } from '../
 import { homeOf } from '../../data/settle.ts'
 import { type PoolMoveAttempt, progressOf } from '../../data/standby/attempt.ts'
 import { ProjectError } from '../../model/errors.ts'
-import { projectOf } from '../../model/groups.ts'
+import { groupsOf, projectOf } from '../../model/groups.ts'
 import { isPooled, type PooledProject } from '../../model/pooled.ts'
 import type { DataPlace } from '../../model/project.ts'
 import { isVerification, versionOf } from '../../model/record.ts'
@@ -30,6 +30,7 @@ import { transferMeter } from '../progress.ts'
 import type { RestoreAttempt } from './attempt.ts'
 import { offerStaged, stageInPool } from './into-pool.ts'
 import { layoutOf } from './layout.ts'
+import { newPortsOf } from './ports.ts'
 
 const ROOM_CHECK_MS = 500
 /** Nobody watches a verification, so it leaves more room to the projects that run. */
@@ -71,6 +72,7 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
   const items = stored.items.filter(({ key }) => !project.excluded?.some((each) => each.key === key))
   const manifest = backup.isOfOtherGroup ? { ...stored, items: [], dumps: [] } : { ...stored, items }
   const version = versionOf(project, backup.version) as Version
+  await requireFreePorts(attempt, version)
   const isProof = version.shape.isolation === 'verification'
   const repository = host.restic.open(access, isProof)
   const { mark, parts, written } = await layoutOf(attempt, manifest.items, version.shape)
@@ -175,6 +177,13 @@ function poolAttemptOf({ host, project, move, tell, signal }: RestoreAttempt): P
     tell,
     signal,
   }
+}
+
+/** A failed start costs an outage, and a restore that adds or removes a group cannot go back from it. */
+async function requireFreePorts({ host, project }: RestoreAttempt, version: Version): Promise<void> {
+  const groups = groupsOf(projectOf(project), host.store.projects.values.values())
+  const taken = await host.runner.whichPortIsTaken(project.name, newPortsOf(version, host.node, groups))
+  if (taken !== null) throw refusal(`${host.node} could not start it: ${taken}`)
 }
 
 /** Another user would lose its writes with the replaced data, or go on with those. */

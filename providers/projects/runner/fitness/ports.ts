@@ -4,7 +4,8 @@ import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import type { ServicePlan } from '../plan/plan.ts'
 import type { HostOccupants } from './host-watch.ts'
 
-interface FixedPort {
+/** A port of the host that a service publishes. */
+export interface FixedPort {
   /** "" for all addresses. */
   readonly host: string
   readonly port: number
@@ -25,16 +26,32 @@ export function needsOccupants(services: readonly ServicePlan[]): boolean {
 export function whatIsTaken(
   project: string,
   services: readonly ServicePlan[],
+  occupants: HostOccupants,
+): string | null {
+  const named = services.find(({ containerName }) =>
+    occupants.containers.some(
+      (each) => !isOf(project, each) && containerName !== null && each.Names.includes(`/${containerName}`),
+    ),
+  )
+  return (
+    whichPortIsTaken(project, fixedPortsOf(services), occupants) ??
+    (named ? `another container has the name "${named.containerName}"` : null)
+  )
+}
+
+/** Names the first of these ports that a program, or a container of another project, has; null if there is none. */
+export function whichPortIsTaken(
+  project: string,
+  ports: readonly FixedPort[],
   { containers, listeners }: HostOccupants,
 ): string | null {
-  const isOwn = ({ Labels }: Docker.ContainerInfo): boolean => Labels?.[COMPOSE_LABELS.project] === project
-  for (const { host, port, protocol } of fixedPortsOf(services)) {
+  for (const { host, port, protocol } of ports) {
     const overlaps = (other = ''): boolean =>
       other === host || ALL_ADDRESSES.has(host) || ALL_ADDRESSES.has(other)
     const holder = containers.find(({ Ports }) =>
       Ports?.some(({ IP, PublicPort, Type }) => PublicPort === port && Type === protocol && overlaps(IP)),
     )
-    if (holder !== undefined && !isOwn(holder))
+    if (holder !== undefined && !isOf(project, holder))
       return `port ${port}/${protocol} is in use by the container ${JSON.stringify(holder.Names[0]?.slice(1))}`
     if (
       holder === undefined &&
@@ -42,12 +59,11 @@ export function whatIsTaken(
     )
       return `port ${port}/${protocol} is in use by a program of that host`
   }
-  const named = services.find(({ containerName }) =>
-    containers.some(
-      (each) => !isOwn(each) && containerName !== null && each.Names.includes(`/${containerName}`),
-    ),
-  )
-  return named ? `another container has the name "${named.containerName}"` : null
+  return null
+}
+
+function isOf(project: string, { Labels }: Docker.ContainerInfo): boolean {
+  return Labels?.[COMPOSE_LABELS.project] === project
 }
 
 /** Names an address on which the services publish a port, and which this host lacks; null if it has all. @param own comes with the project */
