@@ -91,7 +91,9 @@ export async function checkTargets(
         (backups) => outcomeOf(task, backups),
         (error) => failedBy(error, address),
       )
-      outcomes.set(task.key, { ...outcome, facts: { ...outcome.facts, saved: `${task.saved.startedMs}` } })
+      // The failure of a check that was cancelled says nothing about the backup.
+      const saved = (outcome.isOk || !signal.aborted) && { saved: `${task.saved.startedMs}` }
+      outcomes.set(task.key, { ...outcome, facts: { ...outcome.facts, ...saved } })
     }
   }
   return outcomes

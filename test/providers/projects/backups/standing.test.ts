@@ -82,9 +82,9 @@ function setUp(fields = {}) {
       const tags = tagsOf({ id, version: 1, method: 'stop', copy: '', bytes: 1 })
       repository.resticSnapshots.push({ id, atMs: cluster().nowMs, host: 'shop', tags })
     },
-    async check() {
+    async check(signal = new AbortController().signal) {
       const [task, host] = [taskOf('check'), { store, restic: { open: () => ({ resticSnapshots }) } }]
-      end('check', (await checkTargets(host, 'shop', [task], { cluster: cluster() })).get(task.key))
+      end('check', (await checkTargets(host, 'shop', [task], { cluster: cluster(), signal })).get(task.key))
     },
     /** In minutes; null if it waits for a request. */
     dueIn(kind: string) {
@@ -292,4 +292,15 @@ t.test('what-if advises no backup of a removed project', async (t) => {
     ).map(({ remedy }) => remedy)
   t.match(remedies(), [/projects backup shop --to/])
   t.same(remedies({ projects: [] }), [undefined])
+})
+
+t.test('a cancelled check does not make a backup unreadable', async (t) => {
+  const { backUp, end, check, repository, standing } = setUp()
+  backUp()
+  end('verify', { isOk: true })
+  repository.failure = new Error('it was cancelled')
+  await check(AbortSignal.abort(repository.failure))
+  t.equal(standing()?.state, 'verified')
+  await check()
+  t.equal(standing()?.state, 'unreadable')
 })
