@@ -136,7 +136,7 @@ function* findingsIn(
     yield finding('project-unsent-writes', {
       node,
       subject: `${subject}:${snapshot}`,
-      seen: `${node} keeps writes of ${titleOf(facts.project)} that it had not sent before a takeover`,
+      seen: `${node} keeps writes of ${titleOf(facts.project)} that it had not sent before a takeover or a restore`,
       remedy: `\`constellation projects snapshots NAME\` shows the folder in which you can read the files. To replace the present data with them, run ${move}\`sudo constellation projects restore NAME --backup ${id}\`. When you no longer need them, run \`sudo constellation projects snapshots NAME --delete ${id}\`.`,
     })
   }
