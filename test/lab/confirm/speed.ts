@@ -47,12 +47,15 @@ export const COST: Scene<ProjectSite> = {
     site.lab.rest(true)
     const without: Turn[] = []
     const withIt: Turn[] = []
+    const pauses: number[] = []
     for (let turn = 0; turn < TURNS; turn++) {
       without.push(await measure(plain, client))
       withIt.push(await measure(confirmed, client))
       const shown = await confirmed.shown()
       if (shown?.writes?.state !== 'confirming') throw new Error(`writes were not confirmed: ${shown?.text}`)
+      pauses.push(shown.pauseMs ?? Number.NaN)
     }
+    site.options.tell(`the last pause of each turn, ms: ${median(pauses)} (${pauses.join(' ')})`)
     const of = (turns: Turn[], figure: Figure): number => median(turns.map((turn) => turn[figure]))
     const told = (turns: Turn[], figure: Figure): string =>
       `${of(turns, figure).toFixed(1)} (${turns.map((turn) => turn[figure].toFixed(0)).join(' ')})`

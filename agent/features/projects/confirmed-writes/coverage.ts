@@ -17,10 +17,10 @@ import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import type { WriteCoverage } from '../api/standby-answers.ts'
 
-/** What holding an answer adds to one client's write on a LAN. */
-const ADDED_LATENCY_MS = 60
+/** What holding an answer adds to one client's write on a LAN. `npm run lab -- confirm-speed` measures both figures. */
+const ADDED_LATENCY_MS = 80
 /** What one such write causes to be written to the disks of both hosts together. */
-const DISK_WRITES_MB = 2
+const DISK_WRITES_MB = 2.5
 
 interface NamedRoute {
   readonly name: string
