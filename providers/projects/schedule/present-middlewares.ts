@@ -16,10 +16,18 @@ import {
 import type { ProjectShape, ServiceShape, Version } from '../model/version.ts'
 import type { Cluster } from './cluster.ts'
 
+/** The domains of a project, and its services. */
+interface Routes {
+  readonly routing?: Routing | undefined
+  readonly services: readonly ServiceShape[]
+}
+
+const WITHOUT_MIDDLEWARES = 'deploy its files again, or first deploy with --no-middleware'
+
 /**
  * Returns an earlier shape with the middlewares that the project's domains have now, so that no rollback or restore removes a login.
  * The ports of these domains that are closed now stay closed.
- * @throws ProjectError `PRJ_REFUSED` if that shape passes the TLS of such a domain through, or cannot keep its port closed
+ * @throws ProjectError `PRJ_REFUSED` if that shape passes the TLS of such a domain through, cannot keep its port closed, or has other routes in its place
  */
 export function withPresentMiddlewares(
   shape: Version['shape'],
@@ -31,7 +39,30 @@ export function withPresentMiddlewares(
   const running = groupsOf(projectOf(project), cluster.projects).flatMap(
     (each) => versionOf(each, each.current)?.shape.services ?? [],
   )
-  return withClosedPorts(withMiddlewares(shape, present.middlewares), present, running)
+  const guarded = withMiddlewares(shape, present.middlewares)
+  const [exposure] = exposuresOf({ routing: present, services: running }, guarded)
+  if (exposure !== undefined)
+    throw new ProjectError('PRJ_REFUSED', `in that version, ${exposure}`, { remedy: WITHOUT_MIDDLEWARES })
+  return withClosedPorts(guarded, present, running)
+}
+
+/**
+ * Returns a sentence for each service that a change opens while it ends a domain with middlewares. A shape does not say which names
+ * the labels route, so any such service may take the place of that domain.
+ */
+export function exposuresOf(before: Routes, after: Routes): readonly string[] {
+  const ended = guardedDomains(before.routing)
+    .map(({ name }) => name)
+    .filter((name) => !after.routing?.domains.some((each) => each.name === name))
+  if (ended.length === 0) return []
+  return [...unguardedIn(after).difference(unguardedIn(before))].map(
+    (service) => `"${service}" is routed without the middlewares of ${ended.join(', ')}`,
+  )
+}
+
+function unguardedIn({ routing, services }: Routes): ReadonlySet<string> {
+  const routed = services.filter(({ isRouted, isJob }) => isRouted && !isJob).map(({ name }) => name)
+  return new Set(routed).difference(new Set(guardedDomains(routing).map(({ service }) => service)))
 }
 
 /** Tells whether other hosts reach a TCP port of a container at a fixed port of its host. */
@@ -72,7 +103,7 @@ function withClosedPorts(
     throw new ProjectError(
       'PRJ_REFUSED',
       `that version would open ${portText(unclosable)} on its host, without the middlewares of its domain`,
-      { remedy: 'deploy its files again, or first deploy with --no-middleware' },
+      { remedy: WITHOUT_MIDDLEWARES },
     )
   if (routing === undefined) return shape
   // A shape does not list the ports that Docker chooses, so `unpublish` closes those of the domains unseen.

@@ -4,6 +4,7 @@ import { keysLacking } from '../../../../providers/projects/backups/restore/cove
 import { areAllOn, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
 import { homeOf } from '../../../../providers/projects/data/settle.ts'
+import { lostGuards } from '../../../../providers/projects/domains/claims.ts'
 import type { BackupPolicy, TargetAccess } from '../../../../providers/projects/model/backups/policy.ts'
 import { areOverlapping, itemText } from '../../../../providers/projects/model/data-keys.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
@@ -94,6 +95,10 @@ function notesOfRecord(
     present !== undefined &&
       domainsOf(present.shape) !== domainsOf(shape) &&
       `The domains belong to the version, so they change from ${domainsOf(present.shape)} to ${domainsOf(shape)}. A deploy can set them again.`,
+    ...lostGuards(present?.shape, shape).map(
+      (each) =>
+        `The labels of the backup do not define the middleware "${each}", which now decides who gets in.`,
+    ),
     modeOf(project).hasDataPerCopy &&
       manifest.version.number !== backup.version &&
       `The backup is of version ${manifest.version.number}. Its data will run with version ${backup.version}, which the other copies have.`,

@@ -21,7 +21,7 @@ import type { DeployRequest } from '../api/deploy/request.ts'
 import { unsetPolicyOf } from '../deploy/settings/variables.ts'
 import { middlewaresAfter } from './middlewares.ts'
 import { takenBehindProxy } from './own-proxy.ts'
-import { checkRoutedPorts, noteRepublished, offerUnpublishing, plannedDomains } from './remarks.ts'
+import { checkRoutedPorts, noteEnded, noteRepublished, offerUnpublishing, plannedDomains } from './remarks.ts'
 
 /** The meaning of the files of a deploy together with its domains, and what the plan says about those. */
 export interface RoutedAnalysis {
@@ -45,6 +45,9 @@ export async function analyseWithDomains(
   const declared = isolationOf(old) === undefined ? plain.declared : undefined
   const asked = declared ? domainsIn(declared) : flags
   const wishes = wishesAfter(before, asked, remarks)
+  const ended = before?.domains.filter((each) => !wishes.some((wish) => wish.name === each.name)) ?? []
+  if (ended.length > 0 && plain.shape.services.length > 0)
+    noteEnded(ended, lastingServices(await loadBundle(bundle, name), plain.shape), remarks)
   // What a file drops is a loss in the plan, and needs no note as well.
   const middlewares = middlewaresAfter(declared ? undefined : before, asked.middlewares, wishes, remarks)
   const unrouted = (): RoutedAnalysis => ({ analysis: withRemarks(plain, remarks), domains: {} })
@@ -155,8 +158,6 @@ function wishesAfter(
       remarks.refuse('', `"${wish.name}" is given twice`, 'give each port a name of its own')
     wishes.set(wish.name, wish)
   }
-  for (const { name } of before?.domains ?? [])
-    if (!wishes.has(name)) remarks.note('', `"${name}" is no longer routed`, '', { kind: 'domain-ends' })
   if (wishes.size > DOMAINS_MAX)
     remarks.refuse('', `a project has at most ${DOMAINS_MAX} domains`, 'route more with Traefik labels')
   if (wishes.size === 0 && unpublish)

@@ -11,6 +11,7 @@ import {
 import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import type { LoadedService } from '../../../../providers/projects/spec/load.ts'
 import type { Remarks } from '../../../../providers/projects/spec/remark.ts'
+import { isHidden, routesHost } from '../../../../providers/projects/spec/routes/own-labels.ts'
 import { TLS_PORTS } from '../../../../providers/projects/spec/routes/web-ports.ts'
 import { isFixed } from '../../../../providers/projects/spec/shape.ts'
 import type { DeployPlan } from '../api/deploy/answers.ts'
@@ -91,6 +92,19 @@ export function checkRoutedPorts(
         'a firewall must let the other hosts reach it',
         { kind: 'host-network', subject: target },
       )
+  }
+}
+
+/** Says of each removed domain whether its name stays reachable. */
+export function noteEnded(
+  domains: readonly DomainRoute[],
+  services: readonly LoadedService[],
+  remarks: Remarks,
+): void {
+  for (const { name } of domains) {
+    const isLabelled = services.some((each) => routesHost(each, name) && !isHidden(each))
+    const fate = isLabelled ? 'a domain, but your labels still route it' : 'routed'
+    remarks.note('', `"${name}" is no longer ${fate}`, '', { kind: 'domain-ends' })
   }
 }
 

@@ -1,12 +1,16 @@
 import { isLoopback } from '../../../../../discovery/host-port.ts'
-import { lostMiddlewares, routingOf } from '../../../../../providers/projects/domains/claims.ts'
+import {
+  lostMiddlewares,
+  routingOf,
+  versionInForce,
+} from '../../../../../providers/projects/domains/claims.ts'
 import { bindingsOf } from '../../../../../providers/projects/domains/publishing.ts'
 import { addressOf } from '../../../../../providers/projects/model/groups.ts'
 import { isPooled } from '../../../../../providers/projects/model/pooled.ts'
 import type { Home } from '../../../../../providers/projects/model/project.ts'
 import { isOnAll } from '../../../../../providers/projects/model/record.ts'
 import { guardedPorts, portText } from '../../../../../providers/projects/model/routing.ts'
-import { isPublished } from '../../../../../providers/projects/schedule/present-middlewares.ts'
+import { exposuresOf, isPublished } from '../../../../../providers/projects/schedule/present-middlewares.ts'
 import type { DeployLoss, DeployPlan } from '../../api/deploy/answers.ts'
 import type { DeployChange } from '../effects.ts'
 import type { DeployInquiry } from '../inquiry.ts'
@@ -18,8 +22,11 @@ export function lossesOf(inquiry: DeployInquiry, change: DeployChange): DeployLo
   const { declared } = inquiry.analysis
   if (declared === undefined) return []
   const { old, next, version } = change
-  const opened =
-    next.partOf === undefined ? lostMiddlewares(routingOf(old ?? undefined), version.shape.routing) : []
+  const before = versionInForce(old ?? undefined)?.shape
+  const opened = [
+    ...(next.partOf === undefined ? lostMiddlewares(before?.routing, version.shape.routing) : []),
+    ...(before ? exposuresOf(before, version.shape) : []),
+  ]
   const { where } = declared.middlewares ?? declared
   return [
     ...lostData(inquiry, change),

@@ -35,6 +35,18 @@ async function serverWith(t: Test, more: Partial<LoginSurvey> = {}) {
   return server
 }
 
+function restoreOf(record, version, context) {
+  const command = {
+    ...{ id: 'r', name: 'shop', by: 'ann', backup: { id: 'b' }, avoids: [], poolHosts: [] },
+    saved: { ...record, node: 'n1', standby: null, items: [] },
+    content: contentOf(version),
+  } as unknown as RestoreCommand
+  return restoredTogether(
+    { project: 'shop', commands: [command], spared: [], former: [] },
+    context.clusterOf(),
+  )
+}
+
 t.test('the middlewares of domains stay in force', async (t) => {
   const { run, plan, record, root, context } = await serverWith(t)
   await run(requestOf(APP, { domains: { add: [NAME] } }))
@@ -74,21 +86,7 @@ t.test('the middlewares of domains stay in force', async (t) => {
   ])
   t.same(await projectsWithName(context.store, 'front'), ['shop'])
 
-  const saved = { ...record(), node: 'n1', standby: null, items: [] }
-  const command = {
-    id: 'r',
-    name: 'shop',
-    by: 'ann',
-    backup: { id: 'b' },
-    saved,
-    content: contentOf(record().versions[0] as Version),
-    avoids: [],
-    poolHosts: [],
-  } as unknown as RestoreCommand
-  const [restored] = restoredTogether(
-    { project: 'shop', commands: [command], spared: [], former: [] },
-    context.clusterOf(),
-  )
+  const [restored] = restoreOf(record(), record().versions[0], context)
   await root('POST /api/v1/projects/shop/rollback', { to: 1 })
   for (const each of [restored, record()])
     t.match(
@@ -181,4 +179,50 @@ t.test('a version records the middlewares of its files that decide who gets in',
   const { guards, ...shape } = version.shape
   t.same(guards, ['both', 'office'])
   t.ok(isSameContent(version, { ...version, shape }), 'a version of an earlier release lacks them')
+})
+
+const BY_LABELS = labelled(`routers.a.rule=Host(\`${NAME}\`)`).replace('ports: ["8080:80"]', 'expose: [80]')
+const EXPOSED = /is routed without the middlewares of app.example.com/
+
+t.test('no rollback or restore leaves a domain with a login to labels without it', async (t) => {
+  for (const earlier of [BY_LABELS, BY_LABELS.replace('web:', 'renamed:')]) {
+    const { run, record, root, context } = await serverWith(t)
+    await run(requestOf(earlier))
+    await run(requestOf(PORTLESS, { domains: LOGIN }))
+    t.throws(() => restoreOf(record(), record().versions[0], context), { message: EXPOSED })
+    t.match((await root('POST /api/v1/projects/shop/rollback', { to: 1 })).body, EXPOSED)
+    t.equal(record().versions.length, 2)
+  }
+})
+
+t.test('a route that is open now does not prevent the rollback of a login', async (t) => {
+  const { run, record, root } = await serverWith(t)
+  const file = `${PORTLESS}  api: { image: nginx, expose: [80], labels: [traefik.enable=true] }`
+  await run(requestOf(file))
+  await run(requestOf(file, { domains: LOGIN }))
+  await root('POST /api/v1/projects/shop/rollback', { to: 1 })
+  t.equal(record().versions.length, 3)
+})
+
+t.test('a deploy that leaves a domain with a login to labels says so', async (t) => {
+  const { run, plan } = await serverWith(t)
+  await run(requestOf(PORTLESS, { domains: LOGIN }))
+  const declared = await plan(withKey(BY_LABELS, 'copies: 1'))
+  t.match(declared.losses, [{ key: 'middlewares', message: EXPOSED }])
+  t.match(notesOf(declared, 'domain-ends'), [{ message: /your labels still route it/ }])
+  const flagged = await plan(BY_LABELS, { domains: { remove: [NAME] } })
+  t.match(notesOf(flagged, 'middleware-ends'), [{ message: EXPOSED }])
+  const closed = await plan(withKey(PORTLESS, 'copies: 1'))
+  t.same(closed.losses, undefined)
+  t.match(notesOf(closed, 'domain-ends'), [{ message: /is no longer routed/ }])
+})
+
+t.test('the plan names a login that the labels no longer define', async (t) => {
+  const { run, plan } = await serverWith(t)
+  const file = labelled('routers.a.middlewares=own', 'middlewares.own.forwardauth.address=http://web/auth')
+  await run(requestOf(file))
+  t.same(notesOf(await plan(`${file}    init: true\n`), 'middleware-ends'), [])
+  t.match(notesOf(await plan(APP, { domains: { add: [NAME] } }), 'middleware-ends'), [
+    { message: /no longer define the middleware "own"/ },
+  ])
 })
