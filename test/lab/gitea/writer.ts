@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { runCommand } from '../../real/command.ts'
 import { FLOATING_ADDRESS, type Lab } from '../lab.ts'
 import { nowMs } from '../machines/visitor.ts'
@@ -65,6 +66,8 @@ export class Writer {
   isWatched = true
   readonly #curl: readonly string[]
   readonly #address: string
+  /** Gitea answers 500 to one of two simultaneous uploads to an issue, because each changes the issue's version. */
+  readonly #uploads = new SerialQueue()
   readonly #announce: (at: number, failure: string | null) => void
 
   /** @param newUser the output of {@link NEW_USER} */
@@ -94,7 +97,7 @@ export class Writer {
     if (kind === 'issue') await this.#post(`${REPOSITORY}/issues`, { title: id }, 5)
     else if (kind === 'commit') await this.#post(`${REPOSITORY}/contents/${id}`, { content: btoa(id) }, 15)
     else if (kind === 'push') await this.#push(id)
-    else await this.#ask(`${REPOSITORY}/issues/1/assets`, 5, ...form)
+    else await this.#uploads.run(() => this.#ask(`${REPOSITORY}/issues/1/assets`, 5, ...form))
     this.writes.push({ kind, id, atMs: nowMs() })
   }
 
