@@ -9,6 +9,7 @@ import {
   unpublishedOf,
 } from '../../../../providers/projects/model/routing.ts'
 import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
+import { isPublished } from '../../../../providers/projects/schedule/present-middlewares.ts'
 import type { LoadedService } from '../../../../providers/projects/spec/load.ts'
 import type { Remarks } from '../../../../providers/projects/spec/remark.ts'
 import { isHidden, routesHost } from '../../../../providers/projects/spec/routes/own-labels.ts'
@@ -115,8 +116,7 @@ export function noteRepublished(
   remarks: Remarks,
 ): void {
   for (const each of before?.unpublished ?? []) {
-    const hasPorts = services.some(({ name, ports }) => name === each.service && ports.length > 0)
-    if (hasPorts && !(routing && unpublishedOf(routing, each.service).includes(each.port)))
+    if (isPublished(services, each) && !(routing && unpublishedOf(routing, each.service).includes(each.port)))
       remarks.note('', `"${portText(each)}" is published again as the files say`, '', {
         kind: 'republished-port',
         subject: `"${portText(each)}"`,

@@ -159,6 +159,8 @@ t.test('a port is unpublished when the user says so, or when Traefik needs it', 
   t.same(await left(fileOf({ web: ports('8080-8081:80-81', '8080:80/udp') })), ['8081/tcp', '8080/udp'])
   t.match((await plan(APP)).services, [{ action: 'side-by-side' }])
   t.match(notesOf(await plan(APP, { domains: { remove: ['all'] } })), /"web:80" is published again/)
+  const another = await plan(fileOf({ web: ports('2222:22') }), { domains: { remove: ['all'] } })
+  t.notMatch(notesOf(another), /published again/)
   world.hasTunnels = false
   for (const compose of [APP, fileOf({ web: ports('8080:80', '22:22') })])
     t.match((await plan(compose)).refusals, [{ remedy: /turn tunnels on/ }])
