@@ -337,7 +337,9 @@ export type BackupRestoreAnswer = Static<typeof BackupRestoreAnswer>
 export const ProjectRollbackRequest = Type.Object(
   {
     to: Type.Optional(VersionNumber),
-    withData: Type.Optional(flag('Also restore the data as that version has left them')),
+    withData: Type.Optional(
+      flag('Also restore the data from just before the deploy that replaced that version'),
+    ),
     snapshot: Type.Optional(text('With withData: refuse unless this is the snapshot, as a dry run has said')),
     dryRun: DryRun,
   },

@@ -143,7 +143,7 @@ function rollbackCommand(io: CliIo): Command {
     'gitea --with-data',
   )
     .argument('[version]', 'one that `history` lists (default: the one before)', whole(1, 999_999_999))
-    .option('--with-data', 'with a standby: also restore the data as that version has left them')
+    .option('--with-data', 'with a standby: also restore the data from just before the next deploy')
     .option(...YES_OPTION)
     .action(async (name: string, to: number | undefined, options: AskingOptions & { withData?: boolean }) =>
       options.withData

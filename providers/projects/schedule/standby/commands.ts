@@ -116,7 +116,7 @@ export function defaultTargetOf(project: PooledProject): number | undefined {
   return versionsThatRan(project).at(failedAfter(project, project.current ?? 0).length > 0 ? -1 : -2)
 }
 
-/** Returns the snapshot with the data as a version has left them, which is the one from before its successor started. */
+/** Returns the last snapshot that only a version has written to, which is the one from before the update to its successor. */
 export function snapshotLeftBy(
   project: PooledProject,
   version: number,
