@@ -22,8 +22,6 @@ interface Routes {
   readonly services: readonly ServiceShape[]
 }
 
-const WITHOUT_MIDDLEWARES = 'deploy its files again, or first deploy with --no-middleware'
-
 /**
  * Returns an earlier shape with the middlewares that the project's domains have now, so that no rollback or restore removes a login.
  * The ports of these domains that are closed now stay closed.
@@ -42,7 +40,10 @@ export function withPresentMiddlewares(
   const guarded = withMiddlewares(shape, present.middlewares)
   const [exposure] = exposuresOf({ routing: present, services: running }, guarded)
   if (exposure !== undefined)
-    throw new ProjectError('PRJ_REFUSED', `in that version, ${exposure}`, { remedy: WITHOUT_MIDDLEWARES })
+    throw new ProjectError('PRJ_REFUSED', `nothing has changed, because in that version ${exposure}`, {
+      remedy:
+        'name the middlewares in the labels of its files and deploy those, or give up the login with `deploy --no-middleware`',
+    })
   return withClosedPorts(guarded, present, running)
 }
 
@@ -60,7 +61,8 @@ export function exposuresOf(before: Routes, after: Routes): readonly string[] {
   )
 }
 
-function unguardedIn({ routing, services }: Routes): ReadonlySet<string> {
+/** Returns the routed services that have no domain with middlewares. */
+export function unguardedIn({ routing, services }: Routes): ReadonlySet<string> {
   const routed = services.filter(({ isRouted, isJob }) => isRouted && !isJob).map(({ name }) => name)
   return new Set(routed).difference(new Set(guardedDomains(routing).map(({ service }) => service)))
 }
@@ -103,7 +105,7 @@ function withClosedPorts(
     throw new ProjectError(
       'PRJ_REFUSED',
       `that version would open ${portText(unclosable)} on its host, without the middlewares of its domain`,
-      { remedy: WITHOUT_MIDDLEWARES },
+      { remedy: 'deploy its files again, or first deploy with --no-middleware' },
     )
   if (routing === undefined) return shape
   // A shape does not list the ports that Docker chooses, so `unpublish` closes those of the domains unseen.

@@ -251,7 +251,11 @@ export type ServiceMap = Static<typeof ServiceMap>
 
 export const ProjectDetail = Type.Object({
   ...RecordDetail.properties,
-  domains: Type.Optional(Type.Array(Type.Object(DOMAIN), { description: 'Those of `deploy --domain`' })),
+  domains: Type.Optional(
+    Type.Array(Type.Object({ ...DOMAIN, middlewares: Type.Optional(Type.Array(Type.String())) }), {
+      description: 'Those of `deploy --domain`',
+    }),
+  ),
   ports: Type.Optional(Type.Array(PortDetail)),
   urls: Type.Array(Type.String(), { description: 'Where visitors find it, by its routes' }),
   release: Type.Optional(

@@ -9,6 +9,7 @@ import {
   projectOf,
 } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
+import { middlewaresOf } from '../../../../providers/projects/model/routing.ts'
 import { explanationOf, rolloutText } from '../../../../providers/projects/model/wording.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { ProjectObservation } from '../serving/observation.ts'
@@ -47,7 +48,11 @@ export async function wholeDetail(
   const autoUpdate =
     project.autoUpdate &&
     (await import('../updates/listing.ts')).autoUpdateDetail(context, [project, ...others], cluster)
-  const domains = routingOf(project)?.domains.map(({ name, service, port }) => ({ name, service, port }))
+  const routing = routingOf(project)
+  const domains = routing?.domains.map(({ name, service, port }) => {
+    const middlewares = middlewaresOf(routing, name)
+    return { name, service, port, ...(middlewares.length > 0 && { middlewares: [...middlewares] }) }
+  })
   const ports = (await import('../ports/detail.ts')).portDetails(
     [project, ...others],
     [...latest.values()],

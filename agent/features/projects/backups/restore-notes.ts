@@ -16,6 +16,7 @@ import { isOnAll, versionOf, without } from '../../../../providers/projects/mode
 import type { Version } from '../../../../providers/projects/model/version.ts'
 import { withAddress } from '../../../../providers/projects/model/wording.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { unguardedIn } from '../../../../providers/projects/schedule/present-middlewares.ts'
 import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import { separationLine } from '../account/separation.ts'
 import type { RestoreSource } from './groups.ts'
@@ -99,6 +100,11 @@ function notesOfRecord(
       (each) =>
         `The labels of the backup do not define the middleware "${each}", which now decides who gets in.`,
     ),
+    // The cluster forgets the middlewares of a removed project, so it cannot keep them as it does in other restores.
+    old === null &&
+      shape.isolation === undefined &&
+      unguardedIn(shape).size > 0 &&
+      'The routes are those of the backup, so a login that was added later does not come back.',
     modeOf(project).hasDataPerCopy &&
       manifest.version.number !== backup.version &&
       `The backup is of version ${manifest.version.number}. Its data will run with version ${backup.version}, which the other copies have.`,

@@ -94,7 +94,10 @@ function detailLines(project: ProjectDetail): readonly string[] {
     ...section('Follows', followsLines(project)),
     ...section(
       'Domains',
-      (project.domains ?? []).map(({ name, service, port }) => [name, `leads to ${service}:${port}`]),
+      (project.domains ?? []).map(({ name, service, port, middlewares }) => [
+        name,
+        `leads to ${service}:${port}${middlewares ? ` through ${middlewares.join(', ')}` : ''}`,
+      ]),
     ),
     ...section('URL', urls),
     ...section('Ports', portLines(project.ports)),

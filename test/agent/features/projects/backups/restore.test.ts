@@ -102,6 +102,21 @@ t.test('a new cluster gets the files, the secrets and the target, but no schedul
   t.same([...store.usage.unused], [])
 })
 
+t.test('the preview of a project that is gone warns of a login that its backup may lack', async (t) => {
+  const warns = async (cluster, order = {}) =>
+    /login/.test((await cluster.restore('shop', { by, from, dryRun: true, ...order }, {})).notes.join())
+  const present = await clusterWithTargets(t)
+  const domains = { add: ['app.example.com=web:80'], middlewares: ['login'] }
+  for (const request of [requestOf(WEB), requestOf('services: { web: { image: nginx } }', { domains })]) {
+    await present.run(request)
+    await present.backUp()
+  }
+  const empty = await clusterWithTargets(t, present.repositories)
+  t.ok(await warns(empty, { backup: 'b0' }))
+  t.notOk(await warns(empty, { backup: 'b1' }), 'that backup has its login')
+  t.notOk(await warns(empty, { backup: 'b0', as: 'trial' }), 'a copy has no routes')
+})
+
 t.test('a copy takes the place of no project, and of no backups', async (t) => {
   const { restore, run, configure, consensus, store } = await setUp(t)
   await run(requestOf(WEB), {}, 'blog')

@@ -66,6 +66,7 @@ t.test('the middlewares of domains stay in force', async (t) => {
     'HTTPS, HTTP, the default host name, and each for the node',
   )
   t.match((await root('GET /api/v1/projects/shop/export')).body, /middlewares: .{0,12}login/)
+  t.match(JSON.parse((await root('GET /api/v1/projects/shop')).body).domains, [{ middlewares: ['login'] }])
   t.match((await plan(withKey(APP, `domains: [${NAME}]`))).losses, [
     { key: 'middlewares' },
     { key: 'unpublish' },
