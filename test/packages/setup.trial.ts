@@ -2,7 +2,12 @@ import t, { type Test } from 'tap'
 import { RELEASE } from '../../agent/features/traefik/setup/static-config.ts'
 import type { Poll } from '../../providers/traefik/polls/polls.ts'
 import { api } from '../lab/contenders/constellation.ts'
-import { dockerHosts, dockerHostsUnavailable, TRAEFIK_IMAGE } from '../lab/machines/docker-hosts.ts'
+import {
+  dockerHosts,
+  dockerHostsUnavailable,
+  TRAEFIK_IMAGE,
+  WITHOUT_NEWER_OPTIONS,
+} from '../lab/machines/docker-hosts.ts'
 import type { Host } from '../real/hosts/host.ts'
 import { Hosts } from '../real/hosts/hosts.ts'
 import { until } from '../until.ts'
@@ -218,7 +223,7 @@ async function ownTraefik(t: Test, host: Host): Promise<void> {
     )
     for (const command of more) await until(() => inFolder(command))
     await inFolder(
-      `sed -i "s/Bearer TOKEN/Bearer $(${token})/; s/: SECRET/: $(${forKeys})/" traefik.yml; chmod 600 traefik.yml; docker compose up -d`,
+      `sed -i "s/Bearer TOKEN/Bearer $(${token})/; s/: SECRET/: $(${forKeys})/; ${WITHOUT_NEWER_OPTIONS}" traefik.yml; chmod 600 traefik.yml; docker compose up -d`,
     )
     t.match(await serves(host, host.address), 'nginx', `form "${flag}"`)
     await showsSecret(host)

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { HeldPolls } from '../../../providers/traefik/polls/held-polls.ts'
 import type { Poll } from '../../../providers/traefik/polls/polls.ts'
-import { APPLIED_NAME } from '../../../providers/traefik/targets/own-objects.ts'
+import { ALIASES_HEADER, APPLIED_NAME } from '../../../providers/traefik/targets/own-objects.ts'
 import {
   type Additions,
   bodyWith,
@@ -163,6 +163,7 @@ export class PollRoute {
     this.#traefik.polls.note({
       ...(providers && { providers }),
       ...(this.#sendsRequests(request) && { sendsRequests: true }),
+      ...(ALIASES_HEADER.toLowerCase() in request.headers && { deletesAliases: true }),
       isOnHostNetwork: isOnHostNetwork(request),
       ...(!isLocal(request) && isTraefik(request.headers['user-agent']) && { isRemote: true }),
       address: request.ip,

@@ -34,6 +34,7 @@ const TraefikStatusSchema = Type.Object({
         description: 'Its secret for certificates: none, wrong, exposed (no HTTPS) or valid',
       }),
       sendsRequests: Type.Optional(Type.Boolean()),
+      deletesAliases: Type.Optional(Type.Boolean({ description: 'It deletes headers such as X_Auth_User' })),
       isOnHostNetwork: Type.Optional(Type.Boolean()),
       providers: Type.Optional(Type.Array(Type.String(), { description: 'Only of the managed Traefik' })),
       time: Type.String(),

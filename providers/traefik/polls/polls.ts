@@ -28,6 +28,8 @@ export interface Poll {
   readonly providers?: readonly string[]
   /** It sends its access log to this agent. */
   readonly sendsRequests?: boolean
+  /** It has said that it deletes the headers which an application could take for those of a login. */
+  readonly deletesAliases?: boolean
   /** Number of its polls since the start of the agent. */
   readonly count: number
 }

@@ -30,6 +30,8 @@ export const CALLER_LABEL = 'constellation.calls.project'
 export const CALLED_LABEL = 'constellation.calls.received'
 /** In this header the managed Traefik lists its providers. */
 export const PROVIDERS_HEADER = 'X-Constellation-Providers'
+/** With this header a poll says that its Traefik passes on no header that an application could take for another one. */
+export const ALIASES_HEADER = 'X-Constellation-Alias-Headers'
 
 /** With this header a poll says that its Traefik sends the access log to `REQUESTS_PATH`, and lists its entry points. */
 export const REQUESTS_HEADER = 'X-Constellation-Requests'

@@ -9,6 +9,8 @@ import { type HostModel, Hosts, hostsUnavailable } from '../../real/hosts/hosts.
 
 /** Hosts reach no registry, so they have the Traefik of this machine under the name that `--traefik` asks for, whatever its release. */
 export const TRAEFIK_IMAGE = IMAGE
+/** A command of sed that takes out of `traefik config` what the older Traefik in that image would refuse. */
+export const WITHOUT_NEWER_OPTIONS = 's/aliasHeadersStrategy: delete/sanitizePath: true/'
 const FOR_DATA = ['btrfs-progs', 'rsync', 'restic', 'openssh-client', 'attr', 'acl']
 const COMMON = ['docker.io', 'iptables', 'ca-certificates', 'keepalived', ...FOR_DATA]
 /** nginx and BusyBox go into the images, which a host of this kind makes for all. */

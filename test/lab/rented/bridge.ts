@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { runCommand } from '../../real/command.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import type { Found } from '../contender.ts'
+import { WITHOUT_NEWER_OPTIONS } from '../machines/docker-hosts.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { INTERNET, type RentedSite, reboot } from './site.ts'
 import { answers } from './standard.ts'
@@ -89,7 +90,7 @@ async function ownTraefik(host: Host): Promise<void> {
     host.must('constellation tls ca >/root/own/constellation-ca.pem'),
   )
   await host.must(`cd /root/own; token=$(constellation access token create --policy builtin/traefik)
-    sed -i "s/Bearer TOKEN/Bearer $token/" traefik.yml; docker compose up -d`)
+    sed -i "s/Bearer TOKEN/Bearer $token/; ${WITHOUT_NEWER_OPTIONS}" traefik.yml; docker compose up -d`)
 }
 
 /** The kernel of the server takes the neighbour's connections, so it is the agent that has to refuse them. */

@@ -26,6 +26,15 @@ export const TRAEFIK_CODES = {
     remedy:
       'Start the login (a stopped project with `constellation projects start PROJECT`), or define the middleware by labels or with `constellation traefik middlewares set FILE`, which needs `--at-file` for a name with `@file`. If you have moved the login to another project, run `constellation traefik unbind OLD_PROJECT`.',
   },
+  'login-user-forgeable': {
+    check: 'traefik',
+    severity: 'warn',
+    endangersProjects: true,
+    meaning:
+      'A login names the user to an application in a header, and Traefik also passes on spellings such as `X_Auth_User`. PHP, CGI and WSGI read those as the same header, so a visitor who has signed in can pose as another user.',
+    remedy:
+      'Run `sudo constellation traefik update` on that host, and on one host at a time. In a Traefik of your own, from 3.7.12 on, set `http.aliasHeadersStrategy: delete` on each entry point, and then add `X-Constellation-Alias-Headers: deleted` to `providers.http.headers`.',
+  },
   'error-pages-missing': {
     check: 'traefik',
     severity: 'warn',

@@ -91,6 +91,12 @@ export function setUpLogins(
     find: async () =>
       traefik.isPolled() ? (await faults()).flatMap((each) => (each.isLocal ? each.finding : [])) : [],
   })
+  host.findings.add({
+    find: async () =>
+      traefik.isPolled() && (await hasRoutes())
+        ? (await import('./forged-users.ts')).findForgeableUsers(host.node, logins(), traefik)
+        : [],
+  })
   host.forecasts.set('login', async () =>
     (await import('./forecast.ts')).loginForecast(
       logins().protection(await traefik.latest()),

@@ -80,6 +80,15 @@ export async function findImage(image: string): Promise<Image | null> {
   return { id, release: releaseOfImage(image, config?.Labels ?? {}) }
 }
 
+/** Returns what the Traefik of an image prints for `--help`; null if it cannot be run. */
+export function readHelp(imageId: string): Promise<string | null> {
+  const isolated = ['--network', 'none', '--cap-drop', 'ALL', '--label', 'constellation.enable=false']
+  return docker('run', '--rm', ...isolated, '--entrypoint', 'traefik', imageId, '--help').then(
+    ({ out }) => out,
+    () => null,
+  )
+}
+
 /** @throws JoinError */
 export async function pull(image: string): Promise<void> {
   const explain = (reason: string): string =>

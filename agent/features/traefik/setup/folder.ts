@@ -12,6 +12,7 @@ import { suggest } from '../../../../runtime/suggest.ts'
 import { refusal } from '../../../cluster/joining/errors.ts'
 import { SECRET_HEADER } from '../../certificates/secret-file.ts'
 import { withAccessLog } from './access-log.ts'
+import { withoutAliasHeaders } from './alias-headers.ts'
 import { ACCEPT_SECONDS, type AgentAccess, CONTAINER, staticConfig } from './static-config.ts'
 import { merged, type Tree } from './tree.ts'
 
@@ -112,7 +113,9 @@ export class TraefikFolder {
     const told = merged(fitting, {
       providers: { http: { headers: { [PROVIDERS_HEADER]: names.join(' ') } } },
     })
-    return sealed(stringify(withAccessLog(merged(told, this.#custom), access), { lineWidth: 0 }))
+    const whole = merged(told, this.#custom)
+    const guarded = access.hasAliasOption ? withoutAliasHeaders(whole) : whole
+    return sealed(stringify(withAccessLog(guarded, access), { lineWidth: 0 }))
   }
 
   /** Writes traefik.yml, and an example of custom.yml if there is none. */

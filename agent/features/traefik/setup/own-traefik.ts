@@ -1,6 +1,7 @@
 import { stringify } from 'yaml'
 import type { Config } from '../../../config/types.ts'
 import { secretFileOf } from '../../certificates/secret-file.ts'
+import { ALIASES_RELEASE_MIN, withoutAliasHeaders } from './alias-headers.ts'
 import {
   type AgentAccess,
   CONTAINER,
@@ -28,8 +29,10 @@ export function ownTraefikFiles(config: Config, isInBridge: boolean): Readonly<R
   }
   return {
     'traefik.yml':
-      comments(['traefik.yml', ...steps(access, tlsPort, secretFileOf(config))]) +
-      stringify(staticConfig(access)),
+      comments([
+        `traefik.yml, for Traefik ${ALIASES_RELEASE_MIN} or later`,
+        ...steps(access, tlsPort, secretFileOf(config)),
+      ]) + stringify(withoutAliasHeaders(staticConfig(access))),
     'compose.yaml': comments(['compose.yaml, in the folder of traefik.yml']) + stringify(compose(access)),
   }
 }

@@ -52,6 +52,8 @@ export interface AgentAccess {
   readonly isInBridge?: boolean
   /** Its polls name this release, or with null only Traefik. Without the field they have the user agent of Go. */
   readonly release?: string | null
+  /** Its program has the option that `alias-headers.ts` sets. */
+  readonly hasAliasOption?: boolean
 }
 
 /** The static configuration of every Traefik that this program runs or describes. */

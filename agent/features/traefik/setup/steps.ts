@@ -12,6 +12,7 @@ import type { SetupChoices, SetupHost, SetupOffer, SetupPlan } from '../../../co
 import { LB_SETTINGS } from '../../load-balancer/settings.ts'
 import { TRAEFIK_SETTINGS, type TraefikConfig } from '../settings.ts'
 import { accessLogArguments } from './access-log.ts'
+import { hasAliasOption } from './alias-headers.ts'
 import { awaitsSecret, readSecret } from './certificates-secret.ts'
 import {
   FORMER,
@@ -22,6 +23,7 @@ import {
   NAME,
   publishers,
   pull,
+  readHelp,
   runArguments,
   startContainer,
   untilAnswering,
@@ -159,7 +161,15 @@ async function run(wanted: Wanted, host: SetupHost, api: ApiClient): Promise<voi
   }
   // Only a dry run finds none, because it has not restarted the agent.
   const certificatesSecret = (await readSecret(host.config)) ?? ''
-  const text = folder.render({ origin, secret, certificatesSecret, release })
+  const help = id === '' ? null : await readHelp(id)
+  const access = {
+    origin,
+    secret,
+    certificatesSecret,
+    release,
+    hasAliasOption: hasAliasOption(help, release),
+  }
+  const text = folder.render(access)
   const args = [...accessLogArguments(text), ...runArguments(folder, image === IMAGE ? null : image)]
   const madeFrom = hash('sha256', JSON.stringify([args, text, folder.variables?.text]))
   const container = { args, madeFrom, folder, text }
