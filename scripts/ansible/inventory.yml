@@ -9,9 +9,9 @@ constellation:
     ansible_pipelining: true
 
     constellation_packages:
-      amd64: { file: "{{ playbook_dir }}/../../dist/packages/constellation_0.8.0_amd64.deb" }
-      arm64: { file: "{{ playbook_dir }}/../../dist/packages/constellation_0.8.0_arm64.deb" }
-      # arm64: { url: "https://example.com/constellation_0.8.0_arm64.deb", checksum: "sha256:…" }
+      amd64: { file: "{{ playbook_dir }}/../../dist/packages/constellation_0.9.0_amd64.deb" }
+      arm64: { file: "{{ playbook_dir }}/../../dist/packages/constellation_0.9.0_arm64.deb" }
+      # arm64: { url: "https://example.com/constellation_0.9.0_arm64.deb", checksum: "sha256:…" }
 
     # Where the other hosts reach a host. A first host with several addresses needs it.
     # constellation_advertise: "{{ ansible_host }}"

@@ -14,7 +14,7 @@ write_files:
       # The folder with the packages, and the lines of its SHA256SUMS for the architectures that you have.
       PACKAGES_URL=https://example.com/packages
       SHA256SUMS='
-      CHECKSUM  constellation_0.8.0_amd64.deb
+      CHECKSUM  constellation_0.9.0_amd64.deb
       '
 
   # For a new cluster: what `constellation invite prepare ADDRESS-OF-THE-FIRST-HOST` prints, the same on all hosts.

@@ -107,6 +107,11 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
     when: 'a deploy with a writable folder that [is compared](../reference/projects/edits.md)',
     meanwhile: 'The plan says that the folder is not compared',
   },
+  trash: {
+    feature: 'the trash',
+    when: 'a command deletes data of a project',
+    meanwhile: 'An older host deletes its data at once',
+  },
   jobRules: {
     feature: 'jobs that run once in the cluster',
     when: 'a new version with a [job](../reference/projects/groups.md#jobs), such as a migration',

@@ -79,12 +79,14 @@ export const LEVEL = {
   projectRules: 7,
   /** It knows `--confirm-writes`. An older host would answer at once, and an older scheduler would take over with a copy that lacks writes. */
   confirmedWrites: 7,
+  /** It moves deleted data into a trash. An older host deletes them at once. */
+  trash: 8,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]
 
 /** The level of this release. */
-export const OWN_LEVEL: Level = LEVEL.dataNames
+export const OWN_LEVEL: Level = LEVEL.trash
 
 /** The first release of each level. */
 export const RELEASES: Readonly<Record<Level, string>> = {
@@ -95,6 +97,7 @@ export const RELEASES: Readonly<Record<Level, string>> = {
   5: '0.5.0',
   6: '0.6.0',
   7: '0.8.0',
+  8: '0.9.0',
 }
 
 /** The keys that may be written only at a level, by prefix, the highest level first. */

@@ -125,7 +125,7 @@ t.test('a node without the state knows the level from gossip, and then from its 
   await second.levels.stop()
   await t.rejects(
     node(t, { dataDir }),
-    { message: /need a release after 0\.8\.0/ },
+    { message: /need a release after 0\.9\.0/ },
     'it does not start above its level',
   )
   t.equal(readFileSync(join(dataDir, 'level.json'), 'utf8'), '{"level":9}')

@@ -362,7 +362,7 @@ export const PROJECT_CODES = {
     check: 'projects',
     severity: 'fail',
     meaning:
-      'Two services with domains have the same name in Traefik, as `web` has in the projects `my_shop` and `my-shop`, so each answers visitors of the other. A deploy prevents this, but a version from before 0.8.0, a rollback or a restore can have such a name.',
+      'Two services with domains have the same name in Traefik, as `web` has in the projects `my_shop` and `my-shop`, so each answers visitors of the other. A deploy prevents this, but a version from an old release, a rollback or a restore can have such a name.',
     remedy: 'Deploy one of the two projects again, which gives its service a name of its own.',
   },
   'project-data-separated': {
