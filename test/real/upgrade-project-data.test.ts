@@ -12,7 +12,8 @@ if (reason) {
   const { default: t } = await import('tap')
   t.test('projects that were moved, restored or pooled survive the upgrade', { skip: reason }, () => {})
 } else if (isInOwnNamespace()) {
-  await import('./upgrade/project-data.ts')
+  const { upgradeProjectsOf } = await import('./upgrade/project-data.ts')
+  upgradeProjectsOf('eeb878ce')
 } else {
   process.exitCode = await enterOwnNamespace()
 }

@@ -3,8 +3,8 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const EARLY_COMMIT = 'd3eb4e1'
-/** The builds that a cluster can be upgraded from: early and late 0.1.0, 0.2.0 and 0.7.0. */
-export const OLD_COMMITS = [EARLY_COMMIT, 'd44af02d', 'd00ce293', 'eeb878ce'] as const
+/** The builds that a cluster can be upgraded from: early and late 0.1.0, 0.2.0, 0.7.0 and 0.8.0. */
+export const OLD_COMMITS = [EARLY_COMMIT, 'd44af02d', 'd00ce293', 'eeb878ce', '7058a409'] as const
 const ROOT = join(import.meta.dirname, '../../..')
 
 /** Why the history cannot give this commit; false if it can. */

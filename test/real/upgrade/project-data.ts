@@ -2,19 +2,17 @@ import t from 'tap'
 import type { ProjectDetail } from '../../../agent/features/projects/api/answers.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
-import { PROJECTS_COMMIT } from './stored/projects/fixture.ts'
 import { NODES, OldSite, PATIENCE } from './stored/projects/site.ts'
 import { KEYS } from './stored/projects/store.ts'
 import { deployOf, HOSTS, inside, SLEEPER, storeProjects } from './stored/projects/story.ts'
 
 const TIMEOUT_MS = 400_000
 
-t.setTimeout(2 * TIMEOUT_MS)
-t.test(
-  `what ${PROJECTS_COMMIT} has moved, restored or pooled runs on`,
-  { timeout: TIMEOUT_MS },
-  async (t) => {
-    const site = await OldSite.start(t)
+/** Lets a commit move, restore and pool projects, upgrades both agents in place, and goes on with those projects. */
+export function upgradeProjectsOf(commit: string): void {
+  t.setTimeout(2 * TIMEOUT_MS)
+  t.test(`what ${commit} has moved, restored or pooled runs on`, { timeout: TIMEOUT_MS }, async (t) => {
+    const site = await OldSite.start(t, commit)
     const stateOf = async (name: string, node: string) => {
       const { homes, standby } = (await site.records())[`${KEYS.projects}${name}`]
       const ids = await site.docker(node, 'ps', '--quiet', `--filter=label=constellation.project=${name}`)
@@ -59,5 +57,5 @@ t.test(
     t.equal((await stateOf('pooled', 'n2')).data.lines, before[0].data.lines, 'the pool changes its holder')
     await site.run('projects restore restored --yes')
     t.equal((await stateOf('restored', 'n1')).data.lines, 'before\nbefore', 'the old backup is restored')
-  },
-)
+  })
+}

@@ -5,8 +5,16 @@ import type { PoolReport } from '../../../../../providers/projects/model/standby
 import type { Node } from '../../../../../providers/projects/schedule/cluster.ts'
 import { fixturePath } from '../fixture.ts'
 
-/** The release whose projects are kept as fixtures: 0.7.0. */
-export const PROJECTS_COMMIT = 'eeb878ce'
+/** The releases whose projects are kept as fixtures. */
+export const PROJECTS_COMMITS = { '0.7.0': 'eeb878ce', '0.8.0': '7058a409' } as const
+
+/** Returns the commit that a script was given. Prints the usage and exits unless it is one of `PROJECTS_COMMITS`. */
+export function commitArgument(): string {
+  const [commits, commit]: [string[], string?] = [Object.values(PROJECTS_COMMITS), process.argv[2]]
+  if (commit !== undefined && commits.includes(commit)) return commit
+  process.stderr.write(`usage: npx node ${process.argv[1]} ${commits.join('|')}\n`)
+  process.exit(64)
+}
 
 /** The cluster at the beginning of one step of a move. */
 export interface MoveMoment {
@@ -42,6 +50,8 @@ export interface StoredProjects {
   }
   /** Of the project `pooled`: the names of its snapshots, and its `items.json`. */
   readonly pool: { readonly snapshots: readonly string[]; readonly index: Readonly<Record<string, string>> }
+  /** From 0.8.0 on: the `names.json` in the pool of the project `declared`. */
+  readonly givenNames?: Readonly<Record<string, string>>
 }
 
 export function readFixture<T>(name: string): T {

@@ -1,4 +1,4 @@
-/** Lets the scheduler of 0.7.0 take a move of each kind on its own model hosts, and writes each step to test/fixtures/COMMIT-moves.json. */
+/** Lets the scheduler of a commit take a move of each kind on its own model hosts, and writes each step to test/fixtures/COMMIT-moves.json. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,18 +6,27 @@ import { join } from 'node:path'
 import type { MoveReport } from '../../../../../providers/projects/model/report.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import { unpack } from '../../old-release.ts'
-import { type MoveMoment, PROJECTS_COMMIT, type StoredMove, writeFixture } from './fixture.ts'
+import {
+  commitArgument,
+  type MoveMoment,
+  PROJECTS_COMMITS,
+  type StoredMove,
+  writeFixture,
+} from './fixture.ts'
 
 const TICKS_MAX = 400
 
+const commit = commitArgument()
 const source = mkdtempSync(join(tmpdir(), 'constellation-old-'))
 process.on('exit', () => rmSync(source, { recursive: true }))
-unpack(PROJECTS_COMMIT, source, 'ours')
+unpack(commit, source, 'ours')
 const code = (path: string) => import(join(source, 'providers/projects', path))
 const models = (path: string) => import(join(source, 'test/providers/projects/schedule', path))
 const { moved } = await code('schedule/move-command.ts')
 const { restored, rolledBackWithData, takenOver } = await code('schedule/standby/commands.ts')
-const { restoredTogether } = await code('groups/restore-command.ts')
+const { restoredTogether } = await code(
+  commit === PROJECTS_COMMITS['0.7.0'] ? 'groups/restore-command.ts' : 'backups/restore/groups-command.ts',
+)
 const { content, Model, VOLUME } = await models('model.ts')
 const { backupOf } = await models('model-backup.ts')
 const { StandbyModel } = await models('standby/model.ts')
@@ -125,4 +134,4 @@ async function record(model): Promise<StoredMove> {
 
 const fixture: Record<string, StoredMove> = {}
 for (const [name, scene] of Object.entries(SCENES)) fixture[name] = await record(await scene())
-writeFixture(`${PROJECTS_COMMIT}-moves`, fixture, 4)
+writeFixture(`${commit}-moves`, fixture, 4)

@@ -1,5 +1,5 @@
 /**
- * Lets two agents of 0.7.0 store each kind of record, mark, backup and pool, and writes that to test/fixtures/COMMIT-projects.json.
+ * Lets two agents of a commit store each kind of record, mark, backup and pool, and writes that to test/fixtures/COMMIT-projects.json.
  * It needs root, Docker, Compose, a registry, btrfs, rsync and restic.
  */
 import { execFileSync, spawn } from 'node:child_process'
@@ -9,20 +9,22 @@ import { dirname, join } from 'node:path'
 import t, { type Test } from 'tap'
 import { until } from '../../../../until.ts'
 import { enterOwnNamespace, isInOwnNamespace } from '../../../docker/own-namespace.ts'
-import { PROJECTS_COMMIT, type StoredProjects, writeFixture } from './fixture.ts'
+import { commitArgument, PROJECTS_COMMITS, type StoredProjects, writeFixture } from './fixture.ts'
 import { NODES, OldSite, PATIENCE } from './site.ts'
 import { KEYS } from './store.ts'
-import { deployOf, SLEEPER, storeProjects } from './story.ts'
+import { deployOf, SLEEPER, storeAddressed, storeDeclared, storeProjects } from './story.ts'
 
-const TIMEOUT_MS = 450_000
+const TIMEOUT_MS = 600_000
 const WATCH_MS = 20
 const IMAGE = '127.0.0.1:5000/app:1'
 
+const commit = commitArgument()
+const hasDeployKey = commit !== PROJECTS_COMMITS['0.7.0']
 t.setTimeout(2 * TIMEOUT_MS)
 if (!isInOwnNamespace()) process.exit(await enterOwnNamespace())
 
-t.test(`${PROJECTS_COMMIT} stores all about projects`, { timeout: TIMEOUT_MS }, async (t) => {
-  const site = await OldSite.start(t)
+t.test(`${commit} stores all about projects`, { timeout: TIMEOUT_MS }, async (t) => {
+  const site = await OldSite.start(t, commit)
   const dataDirOf = (node: string): string => join(site.engines[node].folder, 'projects')
   // Some marks and records exist only during a move.
   const marks: Record<string, unknown> = {}
@@ -34,7 +36,11 @@ t.test(`${PROJECTS_COMMIT} stores all about projects`, { timeout: TIMEOUT_MS }, 
     setInterval(() => site.records().then((all) => Object.assign(passing, all), String), 10 * WATCH_MS),
   ]
   t.teardown(() => timers.forEach(clearInterval))
-  await Promise.all([storeProjects(site), storeSplit(t, site)])
+  await Promise.all([
+    storeProjects(site),
+    storeSplit(t, site),
+    ...(hasDeployKey ? [storeDeclared(site), storeAddressed(site)] : []),
+  ])
   const moves = Object.entries(passing).filter(([key]) => key.startsWith(KEYS.moves))
   const restic = (...args: string[]): string =>
     execFileSync('restic', ['--no-cache', '--repo', `${dataDirOf('n2')}/.backups/restored`, ...args], {
@@ -42,7 +48,9 @@ t.test(`${PROJECTS_COMMIT} stores all about projects`, { timeout: TIMEOUT_MS }, 
       encoding: 'utf8',
     })
   const records = { ...Object.fromEntries(moves), ...(await site.records()) }
-  const pool = join(dataDirOf('n1'), '.pools', records[`${KEYS.projects}pooled`].standby.pool, 'btrfs')
+  const inPool = (project: string, path: string): string =>
+    join(dataDirOf('n1'), '.pools', records[KEYS.projects + project].standby.pool, 'btrfs', path)
+  const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'))
   const fixture: StoredProjects = {
     records,
     marks,
@@ -55,15 +63,16 @@ t.test(`${PROJECTS_COMMIT} stores all about projects`, { timeout: TIMEOUT_MS }, 
       manifest: JSON.parse(restic('dump', 'latest', '/backup/version/manifest.json')),
     },
     pool: {
-      snapshots: readdirSync(join(pool, 'snapshots')),
-      index: JSON.parse(readFileSync(join(pool, 'live/items.json'), 'utf8')),
+      snapshots: readdirSync(inPool('pooled', 'snapshots')),
+      index: readJson(inPool('pooled', 'live/items.json')),
     },
+    ...(hasDeployKey && { givenNames: readJson(inPool('declared', 'live/names.json')) }),
   }
   let text = JSON.stringify(fixture).replaceAll(site.cluster.folder, '/home/ann')
   for (const node of NODES) text = text.replaceAll(site.engines[node].folder, `/srv/${node}`)
   const traces = [`${tmpdir()}/`, hostname()].filter((each) => text.includes(each))
   if (t.strictSame(traces, [], 'nothing names this machine'))
-    writeFixture(`${PROJECTS_COMMIT}-projects`, JSON.parse(text), 2)
+    writeFixture(`${commit}-projects`, JSON.parse(text), 2)
 })
 
 /** A split project with a secret, a scheduled job that has run, an image from a registry, a disk of its own, and a removed group. */

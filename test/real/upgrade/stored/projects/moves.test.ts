@@ -7,10 +7,16 @@ import type { ProjectStore } from '../../../../../providers/projects/model/store
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import { Stopwatch } from '../../../../../providers/projects/schedule/stopwatch.ts'
 import { safety } from '../../../../safety.ts'
-import { type MoveMoment, PROJECTS_COMMIT, readFixture, type StoredMove } from './fixture.ts'
+import { type MoveMoment, PROJECTS_COMMITS, readFixture, type StoredMove } from './fixture.ts'
 import { KEYS, storeWith } from './store.ts'
 
-const MOVES = readFixture<Record<string, StoredMove>>(`${PROJECTS_COMMIT}-moves`)
+const MOVES = Object.values(PROJECTS_COMMITS).flatMap((commit) =>
+  Object.entries(readFixture<Record<string, StoredMove>>(`${commit}-moves`)).map(([name, stored]) => ({
+    commit,
+    name,
+    stored,
+  })),
+)
 const ROUNDS_MAX = 50
 
 /** Puts the records of a moment under the keys that they had. */
@@ -99,15 +105,18 @@ function resultOf({ name, wanted, current, homes, standby, assignments, outcomes
   }
 }
 
-t.test('the fixture has each kind of move in each of its steps', async (t) => {
-  for (const [name, { moments }] of Object.entries(MOVES))
+t.test('the fixtures have each kind of move in each of its steps', async (t) => {
+  for (const {
+    name,
+    stored: { moments },
+  } of MOVES)
     t.strictSame(
       moments.map(({ step }) => step),
       [...(name.endsWith('takeover') ? [] : ['preparing', 'stopping']), 'copying', 'starting'],
       name,
     )
-  const kinds = Object.values(MOVES).flatMap(({ moments }) =>
-    moments[0].projects.flatMap(({ move }) => move?.kind ?? []),
+  const kinds = MOVES.flatMap(({ stored }) =>
+    stored.moments[0].projects.flatMap(({ move }) => move?.kind ?? []),
   )
   t.strictSame(
     [...new Set(kinds)],
@@ -115,8 +124,8 @@ t.test('the fixture has each kind of move in each of its steps', async (t) => {
   )
 })
 
-for (const [name, stored] of Object.entries(MOVES)) {
-  t.test(`a move that ${PROJECTS_COMMIT} has begun ends as it did then: ${name}`, async (t) => {
+for (const { commit, name, stored } of MOVES) {
+  t.test(`a move that ${commit} has begun ends as it did then: ${name}`, async (t) => {
     for (const moment of stored.moments) {
       const store = await open(moment)
       const read = {

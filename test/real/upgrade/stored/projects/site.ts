@@ -10,13 +10,12 @@ import { shareMounts } from '../../../pools/site.ts'
 import { unpack } from '../../old-release.ts'
 import { projectHostEnv } from '../features.ts'
 import { NO_PUBLIC_ADDRESS } from '../host.ts'
-import { PROJECTS_COMMIT } from './fixture.ts'
 import { BACKED_UP, TRANSIENT } from './store.ts'
 
 export const PATIENCE = { within: 90_000 }
 export const NODES = ['n1', 'n2'] as const
 
-/** Two hosts, each with an engine, whose program is that of 0.7.0 until they are upgraded. It needs namespaces of its own. */
+/** Two hosts, each with an engine, whose program is that of an earlier commit until they are upgraded. It needs namespaces of its own. */
 export class OldSite {
   readonly cluster: Cluster
   readonly engines = Object.fromEntries(
@@ -29,7 +28,7 @@ export class OldSite {
     this.#launcher = join(cluster.folder, 'launcher')
   }
 
-  static async start(t: Test): Promise<OldSite> {
+  static async start(t: Test, commit: string): Promise<OldSite> {
     const site = new OldSite(await Cluster.create(t))
     const { cluster, engines } = site
     for (const engine of Object.values(engines)) {
@@ -40,11 +39,15 @@ export class OldSite {
       await engine.start()
       await engine.load()
     }
-    const old = process.env.TEST_OLD_EXECUTABLE ?? (await buildOld(join(cluster.folder, 'old')))
+    const old = process.env.TEST_OLD_EXECUTABLE ?? (await buildOld(commit, join(cluster.folder, 'old')))
     // n1 is the only voter, so a busy machine causes no election.
     for (const node of NODES)
       await cluster.add(node, {
-        env: { ...NO_PUBLIC_ADDRESS, ...projectHostEnv(engines[node], join(cluster.folder, `${node}.sock`)) },
+        env: {
+          ...NO_PUBLIC_ADDRESS,
+          ...projectHostEnv(engines[node], join(cluster.folder, `${node}.sock`)),
+          CONSTELLATION_PROVIDERS_TRAEFIK: 'true',
+        },
         bootstrapExpect: node === 'n1' ? 1 : null,
         program: site.#launcher,
       })
@@ -104,10 +107,10 @@ export class OldSite {
   }
 }
 
-/** Builds the executable of 0.7.0 in a new folder, and returns its path. The helper containers run it too, as they do for users. */
-async function buildOld(folder: string): Promise<string> {
+/** Builds the executable of a commit in a new folder, and returns its path. The helper containers run it too, as they do for users. */
+async function buildOld(commit: string, folder: string): Promise<string> {
   mkdirSync(folder)
-  unpack(PROJECTS_COMMIT, folder, 'ours')
+  unpack(commit, folder, 'ours')
   const options = { cwd: folder, env: { PATH: process.env.PATH } }
   await promisify(execFile)(process.execPath, ['scripts/build.ts'], options)
   return join(folder, 'dist/constellation')

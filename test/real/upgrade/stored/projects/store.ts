@@ -5,7 +5,7 @@ import { FakeConsensus } from '../../../../agent/http/fake-consensus.ts'
 export const BACKED_UP = 'constellation/feature-state/projects/'
 export const TRANSIENT = 'constellation/claim/feature-state/projects/'
 
-/** The key prefix under which 0.7.0 has stored each kind of record, by its field in `ProjectStore`. */
+/** The key prefix under which 0.7.0 and 0.8.0 have stored each kind of record, by its field in `ProjectStore`. */
 export const KEYS = {
   projects: `${BACKED_UP}projects/`,
   secrets: `${BACKED_UP}secrets/`,

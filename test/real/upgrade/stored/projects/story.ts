@@ -1,4 +1,6 @@
-import type { OldSite } from './site.ts'
+import { until } from '../../../../until.ts'
+import { sh } from '../../../pools/site.ts'
+import { type OldSite, PATIENCE } from './site.ts'
 
 export const SLEEPER = {
   image: 'localhost/bb:1',
@@ -52,4 +54,40 @@ export async function storeProjects(site: OldSite): Promise<void> {
       await write(site, node, name, 'after')
     }),
   )
+}
+
+/** A service that answers on its port 80, in a network of its own. */
+const SERVER = { image: SLEEPER.image, command: ['busybox', 'httpd', '-f'], stop_signal: SLEEPER.stop_signal }
+
+/**
+ * Lets 0.8.0 or later deploy the project `declared` on n1, whose file has its settings: a standby that confirms writes, a domain behind a
+ * middleware of the cluster, and a backup. Its volume has a name of its own. Its file `log` ends up as in `storeProjects`.
+ */
+export async function storeDeclared(site: OldSite): Promise<void> {
+  const login = { login: { basicAuth: { users: ['ann:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M='] } } }
+  await site.run(`traefik middlewares set ${site.file('login.yaml', JSON.stringify(login))}`)
+  const app = { ...SERVER, volumes: ['db:/db', './files:/files'] }
+  const deploy = (settings: object) => {
+    const more = { volumes: { db: { name: 'ledger' } }, 'x-constellation': { deploy: settings } }
+    return site.run(`${deployOf(site, 'declared', { app }, more)} --yes`)
+  }
+  await deploy({ on: 'n1' })
+  await write(site, 'n1', 'declared', 'before')
+  await deploy({
+    ...{ domains: ['shop.example.com=app:80'], middlewares: ['login'], standby: true, confirm_writes: true },
+    ...{ timezone: 'Europe/Berlin', backup: { to: 'n2', at: '03:00', verify_every: 'never' } },
+  })
+  await write(site, 'n1', 'declared', 'after')
+}
+
+/** Lets 0.8.0 or later deploy `forwarded`, with a forwarded port, and `addressed`, for whose address this namespace gets a network. */
+export async function storeAddressed(site: OldSite): Promise<void> {
+  const link = 'ip link add lan type veth peer name switch; ip link set lan up; ip link set switch up'
+  await sh('/', `${link}; ip address add 192.0.2.1/24 dev lan`)
+  await site.run(
+    `${deployOf(site, 'forwarded', { app: { ...SERVER, ports: ['2222:80'] } })} --on n2 --forward 2222`,
+  )
+  const deploy = `${deployOf(site, 'addressed', { app: SLEEPER })} --on n1 --address 192.0.2.25`
+  // The hosts take a moment to report the new network.
+  await until(() => site.run(deploy), PATIENCE)
 }
