@@ -19,6 +19,7 @@ import type { Project } from '../model/project.ts'
 import type { Standby } from '../model/standby.ts'
 import type { Bundle, Version } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
+import type { SavedPolicy } from './saved-policy.ts'
 
 /** A local data item of the version. */
 export interface BackupItem {
@@ -71,6 +72,8 @@ export interface BackupManifest
   readonly split?: SavedSplit | undefined
   /** Some links whose targets are not UTF-8, which an old restic would change. */
   readonly oddLinks?: readonly string[]
+  /** The backup settings of the whole project. Releases before 0.9.0 did not save them. */
+  readonly policy?: SavedPolicy
 }
 
 /** @throws ProjectError `PRJ_REFUSED` if this release cannot read the manifest; ResticError, DockerError */

@@ -5,7 +5,7 @@ import { areAllOn, savedGroupsOf } from '../../../../providers/projects/backups/
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
 import { homeOf } from '../../../../providers/projects/data/settle.ts'
 import { lostGuards } from '../../../../providers/projects/domains/claims.ts'
-import type { BackupPolicy, TargetAccess } from '../../../../providers/projects/model/backups/policy.ts'
+import type { TargetAccess } from '../../../../providers/projects/model/backups/policy.ts'
 import { areOverlapping, itemText } from '../../../../providers/projects/model/data-keys.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
@@ -27,8 +27,6 @@ interface PlannedRestore extends Pick<BackupListing, 'problems'> {
   /** The record with the move. */
   readonly project: Project
   readonly manifest: BackupManifest
-  /** The policy that the restore creates. */
-  readonly policy: BackupPolicy | null
   /** The targets that the project has after the restore. */
   readonly targets: readonly TargetAccess[]
   /** The data run with the current version, and not with that of the backup. */
@@ -39,7 +37,7 @@ interface PlannedRestore extends Pick<BackupListing, 'problems'> {
 export function restoreNotes(
   records: readonly Project[],
   sources: readonly RestoreSource[],
-  shared: Pick<PlannedRestore, 'problems' | 'policy' | 'targets' | 'keepsVersion'>,
+  shared: Pick<PlannedRestore, 'problems' | 'targets' | 'keepsVersion'>,
   cluster: Cluster,
 ): readonly string[] {
   const notes = records.flatMap((project) => {
@@ -63,7 +61,7 @@ export function restoreNotes(
 }
 
 function notesOfRecord(
-  { old, project, manifest, problems, policy, targets, keepsVersion }: PlannedRestore,
+  { old, project, manifest, problems, targets, keepsVersion }: PlannedRestore,
   cluster: Cluster,
 ): readonly string[] {
   const { name } = project
@@ -163,8 +161,6 @@ function notesOfRecord(
       needed !== undefined &&
       needed !== address &&
       `The data are restored, but the project cannot start until you deploy files without ${needed} under \`ports\`.`,
-    policy !== null &&
-      `The restore schedules no backups. A deploy of a file with "backup" does, and so does \`constellation projects backup ${projectOf(project)} --every 1d\`.`,
   ]
   return notes.flatMap((note) => note || [])
 }

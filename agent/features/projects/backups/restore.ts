@@ -12,7 +12,6 @@ import { restoredTogether } from '../../../../providers/projects/backups/restore
 import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { lossesOf } from '../../../../providers/projects/data/copy-contract.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
-import type { BackupPolicy } from '../../../../providers/projects/model/backups/policy.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { bindingOf, recordWithAddress } from '../../../../providers/projects/model/own-address.ts'
@@ -39,9 +38,10 @@ import { versionsToKeep } from './current-version.ts'
 import { type RestoreSource, sourcesOfGroups, sparedGroups } from './groups.ts'
 import { type FoundBackup, listingOf, searchBackups } from './listing.ts'
 import type { BackupRestoreOrder, BegunRestore, ListedBackup } from './operations.ts'
-import { storingPolicy, withTarget } from './policy-edits.ts'
+import { storingPolicy } from './policy-edits.ts'
 import { resticGapOf, resticHostsOf } from './restic-hosts.ts'
 import { restoreNotes } from './restore-notes.ts'
+import { newestSettings, type RestoredPolicy, restoredPolicy, scheduleNotes } from './restored-policy.ts'
 import { importVersion } from './saved-version.ts'
 import { needsSealing, withSealedDumps } from './sealed-dumps.ts'
 import { askRepository, dataHostsOf, sealingPassword } from './targets.ts'
@@ -91,12 +91,14 @@ export async function restoreBackup(
     return fit.length === 0 ? hosts : fit.every((node) => hosts.includes(node)) ? unfit : [...hosts, ...unfit]
   }
   const isFirstPolicy = order.as === undefined && !store.backups.values.has(name)
-  const seals =
-    isFirstPolicy &&
-    needsSealing(
-      context,
-      sources.flatMap(({ manifest }) => manifest.dumps),
-    )
+  const settings = isFirstPolicy
+    ? await newestSettings(search, chosen, context.clusterOf().nowMs, read)
+    : undefined
+  const firstPolicy = (): RestoredPolicy | null =>
+    isFirstPolicy && !store.backups.values.has(name)
+      ? restoredPolicy(context, name, chosen, sources, settings)
+      : null
+  const seals = needsSealing(context, firstPolicy()?.policy.dumps ?? [])
   const { shape: saved } = chosen.manifest.version
   const hasDomains = saved.routing !== undefined && order.as === undefined
   if (!order.dryRun) {
@@ -110,6 +112,7 @@ export async function restoreBackup(
       confirmsWrites: order.as === undefined && sources.some(({ manifest }) => manifest.confirmsWrites),
     })
     await context.levels.require(Math.max(level, seals ? LEVEL.backupProofs : LEVEL.backups), call)
+    if (settings?.at) await context.levels.require(LEVEL.backupZones, call)
   }
   const decide = (): WriteDecision<BegunRestore> => {
     if (hasDomains && !isOneCopy)
@@ -159,7 +162,7 @@ export async function restoreBackup(
       .map(withPools)
       .map((each) => heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)))
     const [project, ...groups] = records as [Project, ...Project[]]
-    const first = isolation ? null : policyAfter(context, name, found, sources)
+    const { policy: first = null, notes: targetNotes = [] } = firstPolicy() ?? {}
     const { policy, operations: sealing } =
       first && seals ? withSealedDumps(context, first) : { policy: first, operations: [] }
     const targets = (policy ?? store.backups.values.get(name))?.targets ?? []
@@ -170,12 +173,9 @@ export async function restoreBackup(
       backup: used.find(({ id }) => id === found.id) as ListedBackup,
       others: used.filter(({ id }) => id !== found.id),
       notes: [
-        ...restoreNotes(
-          records,
-          sources,
-          { problems: search.problems, policy, targets, keepsVersion },
-          cluster,
-        ),
+        ...restoreNotes(records, sources, { problems: search.problems, targets, keepsVersion }, cluster),
+        ...(policy ? scheduleNotes(policy, cluster.nowMs) : []),
+        ...targetNotes,
         ...new Set(records.flatMap(({ move }) => (move && gapOn(move.to)) ?? [])),
         ...new Set(
           records.flatMap(({ move }) =>
@@ -301,29 +301,4 @@ function recordFor({ store }: BackupsContext, name: string, order: BackupRestore
   if (order.as !== undefined && old === null && store.backups.values.get(name)?.targets.length)
     throw refused(`a removed project "${name}" still has backups`, 'give --as another name')
   return old
-}
-
-/**
- * Returns the first policy of a project that was restored from an unknown target; otherwise null. It has no schedule, because the
- * cluster that wrote the backup may still be writing there.
- */
-function policyAfter(
-  context: BackupsContext,
-  name: string,
-  { target }: FoundBackup,
-  sources: readonly RestoreSource[],
-): BackupPolicy | null {
-  if (context.store.backups.values.has(name)) return null
-  const policy = withTarget(
-    context.store,
-    name,
-    { ...target, everyMs: null },
-    { nowMs: context.clusterOf().nowMs, isEmpty: false },
-  )
-  return {
-    ...policy,
-    targets: policy.targets.map((each) => ({ ...each, awaitsSchedule: true })),
-    dumps: sources.flatMap(({ manifest }) => manifest.dumps.map((dump) => without(dump, 'server'))),
-    excludes: [...new Set(sources.flatMap(({ manifest }) => manifest.excludes))],
-  }
 }

@@ -6,6 +6,7 @@ import { refused } from '../../schedule/placement-change.ts'
 import type { BackupHost } from '../backup-host.ts'
 import { type BackupManifest, imageFilesOf, MANIFEST_FORMAT, MANIFEST_PATH } from '../manifest.ts'
 import { transferMeter } from '../progress.ts'
+import { savedPolicyOf } from '../saved-policy.ts'
 import type { BackupSpool } from './spool.ts'
 
 /** Spools the manifest, the files and the secrets of a version. @throws ProjectError `PRJ_REFUSED` if this host cannot read them */
@@ -23,10 +24,12 @@ export async function spoolManifest(
   const secrets = Object.entries(version.secrets).map(
     ([name, revision]) => [name, store.secretValue(revision) ?? unreadable()] as const,
   )
+  const policy = store.backups.values.get(record.partOf ?? record.name)
   const manifest: BackupManifest = {
     format: MANIFEST_FORMAT,
     ...{ ...contents, placement, healthyWithinMs, bundle },
     ...forwardingOf(record),
+    ...(policy && { policy: savedPolicyOf(store, policy) }),
     ...(folders && { folders }),
     ...(excluded && { excluded }),
     standby: standby?.isWanted ? { takeover: standby.takeover } : null,

@@ -74,7 +74,7 @@ for (const isRolledOut of [true, false])
     },
   )
 
-t.test('a new cluster gets the files, the secrets and the target, but no schedule', async (t) => {
+t.test('a backup without settings gives a new cluster the files, the secrets and the target', async (t) => {
   const { restore, store } = await clusterWithTargets(t, (await setUp(t)).repositories)
   await t.rejects(restore('shop', { by }, {}), /--from/)
   await t.rejects(restore('shop', { by, from: { address: 'n3' } }, {}), /--password-file/)

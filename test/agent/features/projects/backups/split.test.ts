@@ -146,7 +146,7 @@ t.test('a new cluster gets all groups, and data keep the number of their copy', 
   t.same(await finish({ slow: 'shop--store' }), [])
   t.same((await finish()).sort(), [...all(2), 'shop--web 2', 'shop--web 2'])
   t.same([volumes(), record('shop--store').copyNumbers], [['b0', 'b1'], { n2: 2 }])
-  t.same(store.backups.values.get('shop').excludes, ['*.log', 'files/tmp'])
+  t.same(store.backups.values.get('shop').excludes, ['files/tmp', '*.log'])
 })
 
 t.test('a restore brings back the groups of its backup', async (t) => {

@@ -1,0 +1,35 @@
+/* The backup settings that each backup carries, so that a restore in a new cluster can bring them back. */
+
+import type { BackupPolicy, BackupTarget } from '../model/backups/policy.ts'
+import { without } from '../model/record.ts'
+import type { ProjectStore } from '../model/store.ts'
+import { unsealed } from './access.ts'
+
+/** It has no password and no key, because whoever can read one target must not get into the others. */
+export interface SavedTarget extends Omit<BackupTarget, 'password' | 'sinceMs'> {
+  /** The targets of a policy that have the same password have the same number here. */
+  readonly passwordNumber: number
+}
+
+/** Its dumps have their commands in clear text. */
+export interface SavedPolicy extends Pick<BackupPolicy, 'anchorMs' | 'at' | 'dumps' | 'excludes'> {
+  readonly targets: readonly SavedTarget[]
+}
+
+/** Returns the settings of a policy for a manifest. It leaves out the dumps whose commands this node cannot decrypt. */
+export function savedPolicyOf(
+  store: Pick<ProjectStore, 'secretValue'>,
+  { anchorMs, at, dumps, excludes, targets }: BackupPolicy,
+): SavedPolicy {
+  const passwords = targets.map(({ password }) => store.secretValue(password)?.toString() ?? password)
+  return {
+    ...{ anchorMs, excludes, ...(at && { at }) },
+    dumps: dumps
+      .filter(({ sealed }) => sealed === undefined || store.secretValue(sealed) !== null)
+      .map((dump) => unsealed(store, dump)),
+    targets: targets.map((target, index) => ({
+      ...without(without(target, 'password'), 'sinceMs'),
+      passwordNumber: passwords.indexOf(passwords[index] as string),
+    })),
+  }
+}
