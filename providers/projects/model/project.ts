@@ -50,6 +50,8 @@ export interface Home {
   readonly movedBy?: string
   /** The id of a restore whose start has failed. These are the data that it had replaced, and the host puts them back. */
   readonly undoneRestore?: string
+  /** The branches from which the project has gone on to these data, the latest first (`generation.ts`). */
+  readonly supersedes?: readonly string[]
 }
 
 /** A data item that another record mounted too, on one host. */

@@ -1,5 +1,6 @@
 import { placesToRejoin, withSharingNoted } from '../data/account/sharing.ts'
 import { ProjectError } from '../model/errors.ts'
+import { supersededOn } from '../model/generation.ts'
 import { modeOf } from '../model/mode.ts'
 import { kindOfMove } from '../model/operation.ts'
 import { isPooled } from '../model/pooled.ts'
@@ -231,7 +232,12 @@ function withoutCopying(
           `it moves to ${to}`,
           cluster.nowMs,
         )
-  const home = { node: to, places, acceptedAt: new Date(cluster.nowMs).toISOString() }
+  const home = {
+    node: to,
+    places,
+    acceptedAt: new Date(cluster.nowMs).toISOString(),
+    ...supersededOn(project, from),
+  }
   const homes = idle.homes.map((each) => (each.node === from ? home : each))
   // The user vouches that a lost host runs nothing. A reachable host keeps its assignment, so that it is told to stop.
   const assignments = idle.assignments.filter(({ node }) => node !== from || !isAbsent)

@@ -11,6 +11,12 @@ import { homeOf } from '../../data/settle.ts'
 import type { BackupMethod, BackupPolicy, DatabaseDump, ServerFiles } from '../../model/backups/policy.ts'
 import { itemText } from '../../model/data-keys.ts'
 import { ProjectError } from '../../model/errors.ts'
+import {
+  type Generation,
+  generationOf,
+  generationOfSnapshot,
+  generationText,
+} from '../../model/generation.ts'
 import { dataHolderOf, isPooled } from '../../model/pooled.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import { versionOf } from '../../model/record.ts'
@@ -68,6 +74,7 @@ class ProjectBackup {
   readonly #fingerprint: string
   readonly #warnings: string[] = []
   #split: SavedSplit | undefined
+  #generation: Generation | null = null
 
   /** @param project has a current version, no move, and no rollout unless that waits */
   constructor(
@@ -105,7 +112,14 @@ class ProjectBackup {
       )
       await this.#write()
       const fingerprint = this.#host.knowsFingerprints() ? this.#fingerprint : undefined
-      return { version: this.#version.number, method: this.#method, fingerprint, warnings: this.#warnings }
+      const generation = this.#generation === null ? undefined : generationText(this.#generation)
+      return {
+        version: this.#version.number,
+        method: this.#method,
+        generation,
+        fingerprint,
+        warnings: this.#warnings,
+      }
     })
   }
 
@@ -119,8 +133,9 @@ class ProjectBackup {
       // The export of the images takes long enough for a switchover.
       await this.#requireUnchanged()
       let isUploading = false
-      return withSnapshotPlaces(host, project, signal, async (places) => {
+      return withSnapshotPlaces(host, project, signal, async (places, snapshot) => {
         await this.#requireUnchanged()
+        this.#generation = generationOfSnapshot(project, snapshot)
         isUploading = true
         await this.#uploads.pass({ ...still, ...(await this.#filesOf(selection, places)) }, signal)
       }).catch(async (error) => {
@@ -131,6 +146,7 @@ class ProjectBackup {
     }
     if (home === undefined)
       return this.#uploads.pass({ ...still, ...(await this.#filesOf(selection, {})) }, signal)
+    this.#generation = generationOf(project, home.node)
     const keys = selection.items.flatMap(({ key, isExcluded }) => (isExcluded ? [] : key))
     const places = await livePlacesOf(host, project, keys, signal)
     if (this.#method === 'dump') return this.#withDumps(places)

@@ -44,7 +44,7 @@ export async function withSnapshotPlaces(
   host: BackupHost,
   project: PooledProject,
   signal: AbortSignal,
-  read: (places: DataLocations) => Promise<void>,
+  read: (places: DataLocations, snapshot: string) => Promise<void>,
 ): Promise<void> {
   const { pool, receiver } = host.standbys().keeperOf(project)
   const take = (): Promise<string> =>
@@ -61,6 +61,7 @@ export async function withSnapshotPlaces(
       Object.fromEntries(
         index.map(([key, path]) => [key, { path: posix.join(pool.files.path, 'snapshots', snapshot, path) }]),
       ),
+      snapshot,
     )
     if (!(await pool.alone(signal, () => pool.find(snapshot))))
       throw refused(`${host.node} had to delete the snapshot while it was read; make room on its disk`)

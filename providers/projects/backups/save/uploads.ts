@@ -21,7 +21,7 @@ export interface BackupPass extends Pick<SaveOrder, 'parts' | 'excludes' | 'atMs
 }
 
 /** What the passes have written. */
-export interface WrittenBackup extends Pick<BackupFacts, 'version' | 'method'> {
+export interface WrittenBackup extends Pick<BackupFacts, 'version' | 'method' | 'generation'> {
   readonly fingerprint?: string | undefined
   /** What the user should know although the backup has succeeded. */
   readonly warnings?: readonly string[]
@@ -173,6 +173,7 @@ export class Uploads {
         backupId: id,
         version: `${facts.version}`,
         ...(fingerprint && { fingerprint }),
+        ...(facts.generation && { generation: facts.generation }),
         ...(warning && { warning }),
       },
     })

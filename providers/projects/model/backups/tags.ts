@@ -16,6 +16,8 @@ export interface BackupFacts {
   readonly bytes: number
   /** The latest date of the backups that were there before it, if that is later than its own. Some clock was wrong then. */
   readonly afterMs?: number | undefined
+  /** Which writes it has, as `generationText` returns that. Releases before 0.9.0 did not store it. */
+  readonly generation?: string | undefined
 }
 
 /** A backup in one repository. */
@@ -48,6 +50,7 @@ export function backupsIn(resticSnapshots: readonly ResticSnapshot[]): readonly 
       group,
       bytes,
       afterMs,
+      generation,
     } = Object.fromEntries(tags.map((tag) => tag.split('=')))
     if (!tags.includes(TAGS.complete) || id === undefined || method === undefined) return []
     return [
@@ -59,6 +62,7 @@ export function backupsIn(resticSnapshots: readonly ResticSnapshot[]): readonly 
         ...(group && { group }),
         bytes: Number(bytes) || 0,
         ...(afterMs && { afterMs: Number(afterMs) }),
+        ...(generation && { generation }),
         atMs,
         snapshot,
       },

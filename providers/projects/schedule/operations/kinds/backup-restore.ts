@@ -1,4 +1,5 @@
 import { withSharingNoted } from '../../../data/account/sharing.ts'
+import { supersededOn } from '../../../model/generation.ts'
 import { includesOf } from '../../../model/pool-contents.ts'
 import { isPooled, withoutStandby } from '../../../model/pooled.ts'
 import type { Assignment, Home, Move, Project, RestoredBackup } from '../../../model/project.ts'
@@ -94,6 +95,7 @@ function switchedToBackup(project: Project, move: Move, report: MoveReport, clus
     places: report.places,
     acceptedAt: new Date(cluster.nowMs).toISOString(),
     restoredBy: id,
+    ...supersededOn(project, from),
   }
   const homes = backup.hasData ? [...project.homes.filter(({ node }) => node !== from), home] : []
   const isWrittenOff = backup.isSourceWrittenOff && isLost(cluster, from)

@@ -1,3 +1,4 @@
+import { supersededOn } from '../../../model/generation.ts'
 import { modeOf } from '../../../model/mode.ts'
 import type { Assignment, Project } from '../../../model/project.ts'
 import { withHostReplaced } from '../../../model/record.ts'
@@ -35,7 +36,9 @@ export const MOVE: Rules = {
 function withHomeMoved(operation: Operation, { places }: MoveReport): Project {
   const { project, move } = operation
   const homes = project.homes.map((home) =>
-    home.node === move.from ? { node: move.to, places, movedBy: move.id } : home,
+    home.node === move.from
+      ? { node: move.to, places, movedBy: move.id, ...supersededOn(project, move.from) }
+      : home,
   )
   // A source that stayed a copy would be told to run for a moment, and the target would have to await another report of its stop.
   const assignments = project.assignments.map(

@@ -1,0 +1,148 @@
+/*
+ * Generations: which writes some data have, whether they lie in a pool, a snapshot, a volume or a backup.
+ *
+ * A branch is the time in which one host writes to one set of data: an epoch of a pool, or a home from one move or restore to the next.
+ * Its id does not rest on the number of the epoch alone, which two hosts that are cut apart can both reach. Within an epoch, a position
+ * is the `atMs` of a snapshot. It counts upwards whatever the clock does, and only positions of one branch are ever compared.
+ * A host that is set back goes on counting past positions that it has forgotten, so a generation also lists its gaps.
+ */
+
+import { hash } from 'node:crypto'
+import { dataHolderOf, epochOf, isPooled, type PooledProject } from './pooled.ts'
+import type { Home, Project } from './project.ts'
+import { snapshotsIn } from './snapshots.ts'
+
+/** The writes of one branch up to a position. */
+export interface BranchPart {
+  /** Eight hexadecimal digits. */
+  readonly branch: string
+  /** 0 if the data have none of its writes; null if that is not known, as outside a pool. */
+  readonly position: number | null
+}
+
+/** Two positions between which a host has made no snapshot. */
+export type Gap = readonly [after: number, before: number]
+
+export interface Generation extends BranchPart {
+  readonly gaps?: readonly Gap[]
+  /** The branches that had ended when this one began, the latest first. */
+  readonly earlier: readonly BranchPart[]
+}
+
+/** `contains`: the first has all writes of the second, and may have more. `lacks`: the reverse. `diverged`: each has writes of its own. */
+export type GenerationOrder = 'same' | 'contains' | 'lacks' | 'diverged' | 'unknown'
+
+const EARLIER_KEPT = 10
+const PART = /^([0-9a-f]{8})(?:\.(\d{1,15}))?$/
+
+/** Compares two generations. Data without one, such as a backup of a release before 0.9.0, are `unknown`. */
+export function compareGenerations(a: Generation | null, b: Generation | null): GenerationOrder {
+  if (a === null || b === null) return 'unknown'
+  const [hasAll, isAllIn] = [hasWrites(a, b), hasWrites(b, a)]
+  if (hasAll) return isAllIn ? 'same' : 'contains'
+  if (isAllIn) return 'lacks'
+  return hasAll === false && isAllIn === false ? 'diverged' : 'unknown'
+}
+
+/** Tells whether `other` is known to have writes that `chosen` lacks. */
+export function lacksWrites(chosen: Generation | null, other: Generation | null): boolean {
+  return ['lacks', 'diverged'].includes(compareGenerations(chosen, other))
+}
+
+/** Tells whether the project has gone on from the branch of `b` to that of `a`, with or without its last writes. */
+export function supersedes(a: Generation | null, b: Generation | null): boolean {
+  return a?.earlier.some(({ branch }) => branch === b?.branch) === true
+}
+
+/** Returns the generation of the data that the record lists for a host, without a position; null if it lists none. */
+export function generationOf(project: Project, node: string): Generation | null {
+  if (isPooled(project))
+    return dataHolderOf(project) === node ? generationInEpoch(project, epochOf(project), null) : null
+  const home = [...project.homes, ...(project.formerHomes ?? [])].find((each) => each.node === node)
+  if (home === undefined) return null
+  const earlier = (home.supersedes ?? []).map((branch) => ({ branch, position: null }))
+  return { branch: branchOfHome(project, home), position: null, earlier }
+}
+
+/** Returns the generation of a snapshot of the project's pool; null for another name, and for the staged data of epoch 0. */
+export function generationOfSnapshot(project: PooledProject, name: string | undefined): Generation | null {
+  const [snapshot] = snapshotsIn([name ?? ''])
+  return snapshot?.epoch ? generationInEpoch(project, snapshot.epoch, snapshot.atMs) : null
+}
+
+/** Returns the field `supersedes` for a home that replaces the data of a host without copying them. */
+export function supersededOn(project: Project, node: string): Pick<Home, 'supersedes'> {
+  const generation = generationOf(project, node)
+  if (generation === null) return {}
+  return {
+    supersedes: [generation, ...generation.earlier].slice(0, EARLIER_KEPT).map(({ branch }) => branch),
+  }
+}
+
+/** Returns a generation without its gaps as one word, which may be a tag of restic. */
+export function generationText(generation: Generation): string {
+  return [generation, ...generation.earlier]
+    .map(({ branch, position }) => (position === null ? branch : `${branch}.${position}`))
+    .join('_')
+}
+
+/** Reads the result of `generationText`; null for any other text. */
+export function parseGeneration(text: string | undefined): Generation | null {
+  const parts: BranchPart[] = []
+  for (const word of text?.split('_') ?? []) {
+    const [, branch, position] = PART.exec(word) ?? []
+    if (branch === undefined) return null
+    parts.push({ branch, position: position === undefined ? null : Number(position) })
+  }
+  const [own, ...earlier] = parts
+  return own === undefined ? null : { ...own, earlier }
+}
+
+/** Tells whether `a` has all writes of `b`; null if that cannot be known. */
+function hasWrites(a: Generation, b: Generation): boolean | null {
+  const parts = [a, ...a.earlier]
+  const part = parts.find(({ branch }) => branch === b.branch)
+  if (part === undefined) {
+    // The branch of `a` may have begun so much later that it has forgotten that of `b`. It then shares no earlier branch either.
+    const areRelated = b.earlier.some(({ branch }) => parts.some((each) => each.branch === branch))
+    return areRelated ? false : null
+  }
+  const { position } = b
+  if (part.position === 0) return false
+  if (part.position === null || position === null) return null
+  const isInGap = part === a && a.gaps?.some(([after, before]) => after < position && position < before)
+  return position <= part.position && !isInGap
+}
+
+/** Follows the bases back from an epoch. An epoch that they skip was undone, so the data have none of its writes. */
+function generationInEpoch({ standby }: PooledProject, epoch: number, position: number | null): Generation {
+  const { pool, epochs } = standby
+  const own = epochs.find(({ number }) => number === epoch)
+  const branchOf = ({ number, base, last }: Partial<(typeof epochs)[number]>): string =>
+    idOf([pool, number, base, last])
+  let [base] = snapshotsIn([own?.base ?? ''])
+  const earlier = epochs
+    .filter(({ number }) => own !== undefined && number < epoch)
+    .reverse()
+    .map((each): BranchPart => {
+      const branch = branchOf(each)
+      // The data have come from a backup, from the disk, or from an epoch that the record does not know.
+      if (base === undefined || base.epoch === 0 || base.epoch > each.number)
+        return { branch, position: null }
+      if (base.epoch !== each.number) return { branch, position: 0 }
+      const position = base.atMs
+      base = snapshotsIn([each.base ?? ''])[0]
+      return { branch, position }
+    })
+  return { branch: branchOf(own ?? { number: epoch }), position, earlier }
+}
+
+/** The first home of a project has no move that names it. The start of its copy then tells it from that of an earlier project of this name. */
+function branchOfHome({ assignments }: Project, { node, movedBy, restoredBy, acceptedAt }: Home): string {
+  const origin = restoredBy ?? movedBy ?? acceptedAt
+  return idOf([node, origin ?? assignments.find((each) => each.node === node)?.sinceMs])
+}
+
+function idOf(facts: readonly unknown[]): string {
+  return hash('sha256', JSON.stringify(facts)).slice(0, 8)
+}
