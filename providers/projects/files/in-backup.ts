@@ -14,6 +14,7 @@ import type { BackupHost } from '../backups/backup-host.ts'
 import { noteDamage } from '../backups/damage.ts'
 import { type BackupManifest, dumpFilesOf, keptFilesOf, MANIFEST_PATH } from '../backups/manifest.ts'
 import { entriesOf, type TarMember } from '../data/tar.ts'
+import { allTargetsOf } from '../model/backups/policy.ts'
 import { TAGS } from '../model/backups/tags.ts'
 import { ProjectError } from '../model/errors.ts'
 import { refused } from '../schedule/placement-change.ts'
@@ -53,7 +54,8 @@ export async function readBackup(
     return client.accept()
   }
   for (const { id: targetId, address } of targets) {
-    const target = host.store.backups.values.get(name)?.targets.find((each) => each.id === targetId)
+    const policy = host.store.backups.values.get(name)
+    const target = policy && allTargetsOf(policy).find((each) => each.id === targetId)
     if (target === undefined) continue
     try {
       const access = repositoryAccessOf(host.store, name, { ...target, address })

@@ -7,7 +7,7 @@ import { Listeners } from '../../../runtime/listeners.ts'
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { QueueState } from '../../schedules/queue.ts'
 import type { TagCheck } from './auto-update.ts'
-import { type BackupPolicy, POLICY_EXAMPLE } from './backups/policy.ts'
+import { allTargetsOf, type BackupPolicy, POLICY_EXAMPLE } from './backups/policy.ts'
 import { dataOfGroup, isSplit } from './groups.ts'
 import type { JobHistory } from './job-history.ts'
 import { upgradeBackupResults, upgradeProject, upgradeReport } from './old-records.ts'
@@ -93,7 +93,7 @@ export function sealedNamesOf(project: Project, versions = project.versions): re
 
 /** The names of the sealed values that a policy refers to: its passwords, and the commands of its dumps. */
 export function sealedPasswordsOf(policy: BackupPolicy): readonly string[] {
-  const passwords = [policy, ...policy.targets].map(({ password }) => password)
+  const passwords = [policy, ...allTargetsOf(policy)].map(({ password }) => password)
   const commands = (policy.dumps ?? []).flatMap(({ sealed }) => sealed ?? [])
   return [...passwords, ...commands].map((revision) => SEALED.secret + revision)
 }

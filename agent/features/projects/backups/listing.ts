@@ -1,11 +1,12 @@
 import { repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
+import { formerTargetsOf } from '../../../../providers/projects/model/backups/policy.ts'
 import type { StoredBackup } from '../../../../providers/projects/model/backups/tags.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import type { BackupsContext } from './context.ts'
 import type { BackupListing, NamedTarget } from './operations.ts'
-import { askRepository, dataHostsOf, type ResolvedTarget, resolveTarget } from './targets.ts'
+import { askRepository, dataHostsOf, type ResolvedTarget, withOpenedTarget } from './targets.ts'
 
 /** A backup, and how it was reached. */
 export interface FoundBackup extends StoredBackup, ResolvedTarget {
@@ -18,34 +19,59 @@ export interface BackupSearch extends Pick<BackupListing, 'problems'> {
   readonly found: readonly FoundBackup[]
 }
 
-/** Reads the targets of a policy, or one other target. @throws ProjectError `PRJ_REFUSED` if that other target cannot be read */
+/** How long a former target may hold up the present ones. It may be gone for good. */
+const FORMER_TARGET_MS = 30_000
+
+/**
+ * Reads the present and the former targets of a policy, or one other target.
+ * @throws ProjectError `PRJ_REFUSED` if that other target cannot be read
+ */
 export async function searchBackups(
   context: BackupsContext,
   name: string,
   from: NamedTarget | undefined,
   signal: AbortSignal | undefined,
 ): Promise<BackupSearch> {
-  const { store } = context
-  const targets = from
-    ? [resolveTarget(context, name, from)]
-    : (store.backups.values.get(name)?.targets ?? []).map((target) => ({ target }))
-  const homes = dataHostsOf(store, name)
+  if (from)
+    return withOpenedTarget(context, name, from, (each) => searchTargets(context, name, [each], signal, true))
+  const policy = context.store.backups.values.get(name)
+  const targets = [
+    ...(policy?.targets ?? []).map((target) => ({ target })),
+    ...(policy ? formerTargetsOf(policy) : []).map((target) => ({ target, isFormer: true as const })),
+  ]
+  return searchTargets(context, name, targets, signal)
+}
+
+/** Reads these targets. @param isNamed the failure of the only one is thrown, as a ProjectError, and not listed */
+export async function searchTargets(
+  context: BackupsContext,
+  name: string,
+  targets: readonly (ResolvedTarget & { readonly isFormer?: true })[],
+  signal: AbortSignal | undefined,
+  isNamed = false,
+): Promise<BackupSearch> {
+  const homes = dataHostsOf(context.store, name)
   // Each copy writes to a path on its own host.
-  const reads = targets.flatMap((resolved) => {
+  const reads = targets.flatMap(({ isFormer, ...resolved }) => {
     const { address } = resolved.target
     const addresses =
       address.startsWith('/') && homes.length > 1 ? homes.map((node) => `${node}:${address}`) : [address]
-    return addresses.map((each) => ({ resolved, address: each }))
+    return addresses.map((each) => ({ resolved, address: each, isFormer }))
   })
+  const hasPresent = reads.some(({ isFormer }) => !isFormer)
   const problems: BackupListing['problems'][number][] = []
   const lists = await Promise.all(
-    reads.map(({ resolved, address }) =>
-      readTarget(context, name, resolved, address, signal).catch((error) => {
-        if (!(error instanceof ProjectError) || (from && reads.length === 1)) throw error
-        problems.push({ address, text: error.message })
+    reads.map(({ resolved, address, isFormer }) => {
+      const limit = isFormer && hasPresent ? AbortSignal.timeout(FORMER_TARGET_MS) : undefined
+      const ended = limit ? AbortSignal.any([limit, signal ?? []].flat()) : signal
+      return readTarget(context, name, resolved, address, ended).catch((error) => {
+        const isLate = limit?.aborted === true && error === limit.reason
+        if (!(isLate || error instanceof ProjectError) || (isNamed && reads.length === 1)) throw error
+        const text = isLate ? 'it has not answered in time; --from waits longer' : error.message
+        problems.push({ address, text, ...(isFormer && { isFormer }) })
         return []
-      }),
-    ),
+      })
+    }),
   )
   const nearness = ({ address }: FoundBackup): number => Number(parseTarget(address).kind === 'peer')
   return { found: lists.flat().sort((a, b) => a.atMs - b.atMs || nearness(a) - nearness(b)), problems }

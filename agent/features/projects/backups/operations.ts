@@ -28,7 +28,7 @@ export interface NamedTarget {
 export interface PolicyChange {
   /** Adds or changes this target. Without it, the schedules and the retention apply to all targets. */
   readonly to?: NamedTarget | undefined
-  /** Takes the target with this address out of the policy. Its repository stays. */
+  /** Makes the target with this address a former one, or forgets a former one. Its repository stays. */
   readonly remove?: string | undefined
   readonly everyMs?: number | null | undefined
   readonly verifyEveryMs?: number | null | undefined
@@ -71,7 +71,7 @@ export interface BackupListing {
   /** Oldest first. */
   readonly backups: readonly ListedBackup[]
   /** The targets that could not be read. */
-  readonly problems: readonly { readonly address: string; readonly text: string }[]
+  readonly problems: readonly { readonly address: string; readonly text: string; readonly isFormer?: true }[]
 }
 
 export interface BackupRestoreOrder {
@@ -128,7 +128,7 @@ export interface BackupOperations {
     address: string | undefined,
     call: CallOptions,
   ): Promise<readonly string[]>
-  /** Reads the targets of a policy, or another target. It needs no leader. Without a policy the list is empty. */
+  /** Reads the present and former targets of a policy, or another target. It needs no leader. Without a policy the list is empty. */
   list(name: string, from: NamedTarget | undefined, signal: AbortSignal): Promise<BackupListing>
   /** Begins a restore. The project need not exist. */
   restore(name: string, order: BackupRestoreOrder, call: CallOptions): Promise<BegunRestore>

@@ -7,6 +7,7 @@ import {
   type BackupTarget,
   CLUSTER_POLICY,
   type DatabaseDump,
+  formerTargetsOf,
   type TargetAccess,
 } from '../../../../providers/projects/model/backups/policy.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
@@ -25,7 +26,14 @@ import { storingPolicy, TARGETS_MAX, withSchedules, withTarget, withTime } from 
 import { requestUnlessDue, requirePolicy, targetIn } from './requests.ts'
 import { resticHostsOf } from './restic-hosts.ts'
 import { needsSealing, withSealedDumps } from './sealed-dumps.ts'
-import { dataHostsOf, probeTarget, resolveTarget, sealingPassword } from './targets.ts'
+import {
+  addressOf,
+  dataHostsOf,
+  probeTarget,
+  resolveTarget,
+  sealingPassword,
+  withOpenedTarget,
+} from './targets.ts'
 
 /** As `BackupOperations.configure`. */
 export async function configure(
@@ -35,18 +43,25 @@ export async function configure(
   call: CallOptions,
 ): Promise<PolicyOutline> {
   await refresh(context, call)
-  const named = change.to && resolveTarget(context, name, change.to)
+  const forgotten = await forgetFormer(context, name, change, call)
+  if (forgotten !== null) return forgotten
+  const asked = change.to && resolveTarget(context, name, change.to)
   // What is wrong with the request is said before the wait for a target.
-  const draft = changedPolicy(context, name, change, named?.target)
+  const draft = changedPolicy(context, name, change, asked?.target)
   outlineOf(context, draft, change)
-  if (named) {
-    const target = { address: named.target.address, dataHosts: dataHostsOf(context.store, name) }
+  if (asked) {
+    const target = { address: asked.target.address, dataHosts: dataHostsOf(context.store, name) }
     await requireTargetApart(context, name, target, call.signal ?? new AbortController().signal)
   }
-  const [probe, hosts] = await Promise.all([
-    named && probeTarget(context, name, named, writerOf(context, draft, named.target.address), call.signal),
+  const [opened, hosts] = await Promise.all([
+    change.to &&
+      withOpenedTarget(context, name, change.to, async (named) => {
+        const writer = writerOf(context, draft, named.target.address)
+        return { named, probe: await probeTarget(context, name, named, writer, call.signal) }
+      }),
     resticHostsOf(context, call.signal),
   ])
+  const { named, probe } = opened ?? {}
   const seals = needsSealing(context, draft.dumps)
   const hasExceptions = change.excludes?.some((pattern) => pattern.startsWith('!'))
   if (!change.dryRun) {
@@ -75,6 +90,24 @@ export async function configure(
   const outline = await commit(context, null, decide, call)
   if (named && !change.dryRun) await requestUnlessDue(context, outline.policy, named.target.address, call)
   return outline
+}
+
+/** Carries out the removal of a target that is a former one already. Returns null for any other change. */
+async function forgetFormer(
+  context: BackupsContext,
+  name: string,
+  { remove, dryRun }: PolicyChange,
+  call: CallOptions,
+): Promise<PolicyOutline | null> {
+  if (remove === undefined) return null
+  const decide = (): WriteDecision<PolicyOutline | null> => {
+    const [old, address] = [context.store.backups.values.get(name), addressOf(remove)]
+    if (!old || !formerTargetsOf(old).some((each) => each.address === address)) return { answer: null }
+    const policy = { ...old, formerTargets: formerTargetsOf(old).filter((each) => each.address !== address) }
+    const answer = { ...outlineOf(context, policy, {}), needsPassword: false }
+    return dryRun ? { answer } : { answer, operations: [storingPolicy(context, policy, address)] }
+  }
+  return commit(context, null, decide, call)
 }
 
 function changedPolicy(
@@ -111,6 +144,7 @@ function changedPolicy(
     dumps: change.dumps?.map((dump) => withPresentMounts(dump, groups)) ?? policy.dumps,
     excludes: change.excludes ?? policy.excludes,
     targets: policy.targets.filter((each) => each !== removed).map(changed),
+    ...(removed && { formerTargets: [removed, ...formerTargetsOf(policy)] }),
   }
 }
 

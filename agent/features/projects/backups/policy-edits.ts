@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import {
+  allTargetsOf,
   type BackupPolicy,
   type BackupTarget,
   CLUSTER_POLICY,
@@ -27,6 +28,15 @@ export const TARGET_DEFAULTS = {
   verifyEveryMs: Number(defaultOf(TARGET_SETTINGS.verifyEvery)),
 } as const
 export const TARGETS_MAX = 8
+export const FORMER_TARGETS_MAX = 16
+
+/** Returns the revision of the password of the cluster; undefined if it has none that this node can read. */
+export function clusterPasswordOf(store: BackupsContext['store']): string | undefined {
+  const { values } = store.backups
+  return [values.get(CLUSTER_POLICY) ?? [], [...values.values()].sort(byName)]
+    .flat()
+    .find(({ password }) => store.secretValue(password))?.password
+}
 
 /** Returns the stored policy, or one without targets. @param password the revision that it gets if the cluster has none */
 export function policyOrNew(
@@ -35,15 +45,12 @@ export function policyOrNew(
   password: string,
   nowMs: number,
 ): BackupPolicy {
-  // The first target may be a foreign repository, whose password must not replace that of the cluster.
-  const other = [...store.backups.values.values()]
-    .sort(byName)
-    .find((each) => store.secretValue(each.password))
   return (
     store.backups.values.get(name) ?? {
       name,
       targets: [],
-      password: other?.password ?? password,
+      // The first target may be a foreign repository, whose password must not replace that of the cluster.
+      password: clusterPasswordOf(store) ?? password,
       anchorMs: nowMs,
       dumps: [],
       excludes: [],
@@ -76,12 +83,29 @@ export function withTarget(
       : newTarget({ ...(name === CLUSTER_POLICY && { verifyEveryMs: null }), ...kept, ...access }, nowMs)
   return {
     ...policy,
+    // The policy of the cluster may have held only the password so far.
+    ...(name === CLUSTER_POLICY && allTargetsOf(policy).length === 0 && !policy.at && { anchorMs: nowMs }),
     targets: had ? policy.targets.map((each) => (each === had ? target : each)) : [...policy.targets, target],
   }
 }
 
-/** The operation that stores a policy. Commit it with `commit`, which orders the writes. */
-export function storingPolicy({ store }: BackupsContext, policy: BackupPolicy): KvOperation {
+/**
+ * The operation that stores a policy. Commit it with `commit`, which orders the writes. The targets that the policy loses become former ones.
+ * @param forgotten the address of a target that is to be no former one either
+ */
+export function storingPolicy(
+  { store }: Pick<BackupsContext, 'store'>,
+  next: BackupPolicy,
+  forgotten?: string,
+): KvOperation {
+  const stored = store.backups.values.get(next.name)
+  const known = [...(stored ? allTargetsOf(stored) : []), ...(next.formerTargets ?? [])]
+  const formerTargets = known
+    .filter(({ address }, at) => known.findIndex((each) => each.address === address) === at)
+    .filter(({ address }) => address !== forgotten && !next.targets.some((each) => each.address === address))
+    .slice(0, FORMER_TARGETS_MAX)
+    .map(({ id, address, secret, hostKey, password }) => ({ id, address, secret, hostKey, password }))
+  const policy = { ...without(next, 'formerTargets'), ...(formerTargets.length > 0 && { formerTargets }) }
   return {
     verb: 'set',
     key: store.prefixes.backups + policy.name,

@@ -2,7 +2,11 @@ import { randomUUID } from 'node:crypto'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { passwordIn, repositoryAccessOf } from '../../../../providers/projects/backups/access.ts'
 import { upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
-import { backupQueueOf, type TargetAccess } from '../../../../providers/projects/model/backups/policy.ts'
+import {
+  allTargetsOf,
+  backupQueueOf,
+  type TargetAccess,
+} from '../../../../providers/projects/model/backups/policy.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
@@ -22,6 +26,7 @@ import {
   type RepositoryQuestion,
 } from './context.ts'
 import type { NamedTarget } from './operations.ts'
+import { passwordsFor, revisionOfPassword } from './passwords.ts'
 
 /** A target that a user has named, completed from the policies. */
 export interface ResolvedTarget {
@@ -44,7 +49,7 @@ export function addressOf(text: string): string {
   }
 }
 
-/** Fills in what the user has left out: from the same target of this policy or of another, and else the password of the cluster. */
+/** Fills in what the user has left out: the keys from the same target of this policy or of another, and the first of `passwordsFor`. */
 export function resolveTarget({ store }: BackupsContext, name: string, named: NamedTarget): ResolvedTarget {
   const address = addressOf(named.address)
   const given = named.passwordSecret === undefined ? named.password : passwordIn(store, named.passwordSecret)
@@ -54,15 +59,12 @@ export function resolveTarget({ store }: BackupsContext, name: string, named: Na
     store.backups.values.get(name) ?? [],
     [...store.backups.values.values()].sort(byName),
   ].flat()
-  const targets = policies.flatMap((policy) => policy.targets)
-  const known = targets.find((each) => each.address === address)
-  const password = [known ?? [], policies, targets]
-    .flat()
-    .map((each) => each.password)
-    .find((revision) => {
-      const value = store.secretValue(revision)?.toString()
-      return value !== undefined && value === (given ?? value)
-    })
+  const known = [
+    ...policies.slice(0, 1).flatMap((policy) => (policy.name === name ? allTargetsOf(policy) : [])),
+    ...policies.flatMap((policy) => policy.targets),
+  ].find((each) => each.address === address)
+  const passwords = passwordsFor(store, name, address)
+  const password = given === undefined ? passwords[0] : revisionOfPassword(store, passwords, given)
   const target = {
     address,
     secret: named.secret ?? known?.secret ?? null,
@@ -71,6 +73,24 @@ export function resolveTarget({ store }: BackupsContext, name: string, named: Na
   if (password !== undefined || given === undefined)
     return { target: { ...target, password: password ?? '' } }
   return { target: { ...target, password: randomUUID() }, newPassword: given }
+}
+
+/** Resolves a target and opens it. If the user has given no password, each of `passwordsFor` is tried. @throws what `open` throws last */
+export async function withOpenedTarget<Result>(
+  context: BackupsContext,
+  name: string,
+  named: NamedTarget,
+  open: (resolved: ResolvedTarget) => Promise<Result>,
+): Promise<Result> {
+  const resolved = resolveTarget(context, name, named)
+  const isGiven = (named.password ?? named.passwordSecret) !== undefined
+  const others = isGiven ? [] : passwordsFor(context.store, name, resolved.target.address).slice(1)
+  let result = open(resolved)
+  for (const password of others)
+    result = result.catch((error) =>
+      isWrongPassword(error) ? open({ target: { ...resolved.target, password } }) : Promise.reject(error),
+    )
+  return result
 }
 
 /** Returns the operations that seal a new password. @throws ProjectError `PRJ_REFUSED` without a cluster key */

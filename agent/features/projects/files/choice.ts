@@ -4,6 +4,7 @@ import { standingOf } from '../../../../providers/projects/backups/standing.ts'
 import { savedGroupsOf, upHostsOf } from '../../../../providers/projects/backups/tasks.ts'
 import type { FilesOrder } from '../../../../providers/projects/files/order.ts'
 import { misdatedIn } from '../../../../providers/projects/model/backups/dates.ts'
+import { allTargetsOf } from '../../../../providers/projects/model/backups/policy.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { isPooled } from '../../../../providers/projects/model/pooled.ts'
@@ -112,14 +113,14 @@ async function backupAt(
 function backupOf({ context, name }: PastSearch, id: string): ChosenPast {
   const { store, clusterOf, node: self } = context
   const [policy, cluster] = [store.backups.values.get(name), clusterOf()]
-  if (!policy?.targets.length)
+  if (policy === undefined || allTargetsOf(policy).length === 0)
     throw new ProjectError(
       'PRJ_NOT_FOUND',
       `"${name}" has no target for backups; \`constellation projects backup ${name} --to TARGET\` names one`,
     )
   const { queue } = backupRecordsOf(store, policy, cluster)
   const writers = Object.values(queue.tasks).flatMap(({ lastOk }) => lastOk?.node ?? [])
-  const all = policy.targets
+  const all = allTargetsOf(policy)
     .flatMap(({ id: target, address }) =>
       (address.startsWith('/')
         ? [...new Set([...dataHostsOf(store, name), ...writers])].map((node) => `${node}:${address}`)

@@ -54,6 +54,9 @@ export interface BackupTarget extends TargetAccess {
   readonly sinceMs: number
 }
 
+/** A target that gets no more backups. Those that it has are still listed and restored. */
+export interface FormerTarget extends TargetAccess, Pick<BackupTarget, 'id'> {}
+
 /** How the database of a service is saved while it runs. The commands are for `sh -c` in a container of the service. */
 export interface DatabaseDump {
   readonly service: string
@@ -92,6 +95,8 @@ export interface BackupPolicy {
   /** Of the project, or `CLUSTER_POLICY`. */
   readonly name: string
   readonly targets: readonly BackupTarget[]
+  /** The latest first. Releases up to 0.8.0 neither keep nor read them. */
+  readonly formerTargets?: readonly FormerTarget[]
   /** The revision of the password for new targets. It stays when the last target is removed, since their repositories stay too. */
   readonly password: string
   /** One of the scheduled times, in milliseconds since 1970. */
@@ -115,6 +120,19 @@ export const POLICY_EXAMPLE: object = {
   name: '',
   password: '',
   targets: [{ id: '', address: '', password: '' }],
+}
+
+/** Returns the targets whose repositories hold backups of a policy, with the former ones last. */
+export function allTargetsOf({ targets, formerTargets = [] }: BackupPolicy): readonly FormerTarget[] {
+  return [
+    ...targets,
+    ...formerTargets.filter(({ address }) => !targets.some((each) => each.address === address)),
+  ]
+}
+
+/** Returns the targets that get no more backups. An earlier release may have made one of them a target again. */
+export function formerTargetsOf(policy: BackupPolicy): readonly FormerTarget[] {
+  return allTargetsOf(policy).slice(policy.targets.length)
 }
 
 /** Returns the name of the queue that runs a policy. */

@@ -52,7 +52,11 @@ export const TargetRequest = Type.Object(
 export const BackupPolicyRequest = Type.Object(
   {
     to: Type.Optional(TargetRequest),
-    remove: Type.Optional(given('The address of a target to take out. Its repository stays')),
+    remove: Type.Optional(
+      given(
+        'The address of a target that becomes a former one, or of a former one to forget. Its repository stays',
+      ),
+    ),
     everyMs: Type.Optional(Interval),
     verifyEveryMs: Type.Optional(Interval),
     keep: Type.Optional(Type.Object(Keep.properties, { ...exactly, minProperties: 1 })),
@@ -77,6 +81,11 @@ export const BackupPolicyRequest = Type.Object(
   { ...exactly, description: 'Omitted fields keep their values. Without `to`, it applies to all targets' },
 )
 export type BackupPolicyRequest = Static<typeof BackupPolicyRequest>
+
+export const PasswordOffer = Type.Object({ password: given('For all backups of the cluster') }, exactly)
+
+export const PasswordAnswer = Type.Object({ isTaken: flag('False if the cluster has a password already') })
+export type PasswordAnswer = Static<typeof PasswordAnswer>
 
 export const BackupRunRequest = Type.Object(
   { kind: Kind, address: Type.Optional(given('Only this target')) },
@@ -154,6 +163,9 @@ export const BackupStatus = Type.Object({
       keep: Keep,
     }),
   ),
+  formerTargets: Type.Optional(
+    Type.Array(text('The address of a target that gets no more backups, and is still read')),
+  ),
   tasks: Type.Array(BackupTaskStatus, { description: 'Empty once the project is removed' }),
   running: nullable(Type.Object({ node: Type.String(), text: text('Its progress'), since: Time })),
   dumps: Type.Array(Type.Object({ service: Type.String(), recipe: Type.String() })),
@@ -206,9 +218,16 @@ export type BackupEntry = Static<typeof BackupEntry>
 
 export const BackupList = Type.Object({
   backups: Type.Array(BackupEntry, { description: 'Oldest first' }),
-  problems: Type.Array(Type.Object({ address: Type.String(), text: Type.String() }), {
-    description: 'The targets that could not be read',
-  }),
+  problems: Type.Array(
+    Type.Object({
+      address: Type.String(),
+      text: Type.String(),
+      isFormer: Type.Optional(flag('It gets no more backups')),
+    }),
+    {
+      description: 'The targets that could not be read',
+    },
+  ),
 })
 export type BackupList = Static<typeof BackupList>
 

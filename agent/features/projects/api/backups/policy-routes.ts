@@ -1,5 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { passwordOf } from '../../../../../providers/restic/password.ts'
 import { bodyOf } from '../../../../http/base/api-requests.ts'
+import { badRequest } from '../../../../http/base/errors.ts'
 import { leaderCall, operationCall } from '../../../../http/base/leader-call.ts'
 import type { RouteAccess } from '../../../../http/base/permissions.ts'
 import { clientSignal } from '../../../../http/base/replies.ts'
@@ -17,6 +19,8 @@ import {
   BackupRunRequest,
   BackupSearchRequest,
   BackupStatusAnswer,
+  PasswordAnswer,
+  PasswordOffer,
 } from './answers.ts'
 
 /** Where the routes of a backup policy are, and who may call them. */
@@ -96,6 +100,20 @@ export function addPolicyRoutes(
         await bodyOf(request, BackupPolicyRequest),
         operationCall(reply),
       )
+    }),
+  })
+  routes.add({
+    method: 'PUT',
+    url: `${url}/password`,
+    ...write,
+    summary: `Offer a password before ${subject} gets its first target. A cluster takes only the first offer, for all its backups.`,
+    body: PasswordOffer,
+    responses: { 200: { description: 'OK', json: PasswordAnswer }, ...BACKUP_REFUSALS },
+    answer: answering(async (request, reply): Promise<PasswordAnswer> => {
+      const { offerPassword } = await import('../../backups/passwords.ts')
+      const password = passwordOf((await bodyOf(request, PasswordOffer)).password)
+      if (password === null) throw badRequest('a password is one line of text')
+      return { isTaken: await offerPassword(context, password, operationCall(reply)) }
     }),
   })
   routes.add({

@@ -1,6 +1,10 @@
 import { standingOf } from '../../../../../providers/projects/backups/standing.ts'
 import { savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
-import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/model/backups/policy.ts'
+import {
+  type BackupPolicy,
+  CLUSTER_POLICY,
+  formerTargetsOf,
+} from '../../../../../providers/projects/model/backups/policy.ts'
 import { groupsOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { copiesOf, isRemoved } from '../../../../../providers/projects/model/record.ts'
@@ -54,6 +58,7 @@ export function backupStatusOf(
       ...(warning && { warning }),
     }
   })
+  const formerTargets = formerTargetsOf(policy).map(({ address }) => address)
   return {
     targets: policy.targets.map(({ address, secret, hostKey, everyMs, verifyEveryMs, keep }) => ({
       address,
@@ -63,6 +68,7 @@ export function backupStatusOf(
       verifyEveryMs,
       keep,
     })),
+    ...(formerTargets.length > 0 && { formerTargets }),
     tasks,
     running: running && { node: running.node, text: running.text, since: time(running.startedMs) },
     dumps: policy.dumps.map(({ service, recipe }) => ({ service, recipe })),

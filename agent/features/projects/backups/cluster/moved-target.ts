@@ -43,7 +43,7 @@ export async function followMovedTarget(
         stale.length === 0 || former === address
           ? []
           : [`the backups that went to ${former} now go to ${address}`],
-      operations: stale.map((policy) => storingPolicy(context, updated(policy))),
+      operations: stale.map((policy) => storingPolicy(context, updated(policy), former)),
     }
   }
   return commit(context, null, decide, {}).catch((error) => [

@@ -14,6 +14,7 @@ import { requireTargetApart } from '../../account/refusals.ts'
 import type { BackupsContext } from '../context.ts'
 import { type FoundBackup, searchBackups } from '../listing.ts'
 import type { NamedTarget } from '../operations.ts'
+import { passwordsFor } from '../passwords.ts'
 import { isWrongPassword, probeTarget, type ResolvedTarget, resolveTarget } from '../targets.ts'
 import type { DeclaredBackupsOrder } from './order.ts'
 import { schedulesOf } from './policy.ts'
@@ -132,7 +133,7 @@ async function openTarget(
     .find((node) => up.includes(node))
   // A path is on the host that had the data, which may not be the one that gets them now.
   const mayBeElsewhere = firstData !== undefined && named.address.startsWith('/')
-  const passwords = passwordsFor(context, order, lines, had)
+  const passwords = passwordsToTry(context, order, lines, had)
   for (const password of passwords.length > 0 ? passwords : [undefined]) {
     const tried = { ...named, password: password ?? randomUUID() }
     const resolved = resolveTarget(context, name, tried)
@@ -170,17 +171,14 @@ async function openTarget(
 }
 
 /** Returns the passwords that may open a target. A new repository gets the first. */
-function passwordsFor(
+function passwordsToTry(
   context: BackupsContext,
-  { name, password: given, firstData }: DeclaredBackupsOrder,
+  { name, password: given }: DeclaredBackupsOrder,
   { to, passwordSecret }: DeclaredTarget,
   had: BackupTarget | undefined,
 ): readonly string[] {
   const { store } = context
   if (passwordSecret) return [passwordIn(store, passwordSecret.value) ?? given ?? []].flat()
-  const usual = resolveTarget(context, name, { address: to.value }).target
-  // A restore has stored the password only for the target that it has read.
-  const siblings = firstData === undefined ? (store.backups.values.get(name)?.targets ?? []) : []
-  const stored = [usual, ...siblings].map(({ password }) => store.secretValue(password)?.toString())
+  const stored = passwordsFor(store, name, to.value).map((each) => store.secretValue(each)?.toString())
   return [...new Set(had ? [...stored, given] : [given, ...stored])].filter((each) => each !== undefined)
 }

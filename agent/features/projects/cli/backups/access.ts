@@ -8,8 +8,11 @@ import { CliError } from '../../../../cli/errors.ts'
 import { inputText } from '../../../../cli/input.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { connectPrivately } from '../../../../cli/private-line.ts'
+import type { PasswordAnswer } from '../../api/backups/answers.ts'
 import type { NamedTarget } from '../../backups/operations.ts'
+import { CHANGE_TIMEOUT_MS, refusalOf } from '../calls.ts'
 import type { BackupPolicyOptions, BackupSourceOptions } from './options.ts'
+import type { BackupSubject } from './subject.ts'
 
 const PASSWORD_BYTES_MAX = 4096
 
@@ -31,8 +34,26 @@ export async function connectWithTarget(
   return [api, { address, secret, hostKey, password: passwordFile && (await readPassword(io, passwordFile)) }]
 }
 
+/**
+ * Offers a generated password to a cluster that had none at the time of a plan.
+ * @returns the password; undefined if another command has been first, whose password then serves this one too
+ * @throws CliError
+ */
+export async function offerNewPassword(api: ApiClient, { path }: BackupSubject): Promise<string | undefined> {
+  const password = newPassword()
+  const response = await api.send(`${path}/password`, {
+    method: 'PUT',
+    json: { password },
+    timeoutMs: CHANGE_TIMEOUT_MS,
+  })
+  // An agent up to 0.8.0 lacks the route, and takes the password with the change itself.
+  if (response.status === 404) return password
+  if (response.status !== 200) throw refusalOf(api, response)
+  return (api.parse(response.body) as PasswordAnswer).isTaken ? password : undefined
+}
+
 /** Generates a password of 160 bits, in groups that can be copied from paper. */
-export function newPassword(): string {
+function newPassword(): string {
   return randomBytes(20)
     .toString('hex')
     .replace(/.{8}(?!$)/g, '$&-')

@@ -1,5 +1,6 @@
 import { isInFuture } from '../../../../../providers/projects/model/backups/dates.ts'
 import { withAddress } from '../../../../../providers/projects/model/wording.ts'
+import { shellQuote } from '../../../../../runtime/shell-quote.ts'
 import { abridged, sizeText } from '../../../../../runtime/text.ts'
 import { counted } from '../../../../../runtime/words.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
@@ -20,7 +21,7 @@ export function runProjectBackups(io: CliIo, name: string, options: BackupSource
   return runBackups(io, projectSubject(name), options, (api) => snapshotsOf(api, name))
 }
 
-/** Lists the backups, then the snapshots, and the targets. The exit code is 1 if a target cannot be read. */
+/** Lists the backups, then the snapshots, and the targets. The exit code is 1 if a present target cannot be read. */
 export async function runBackups(
   io: CliIo,
   subject: BackupSubject,
@@ -45,15 +46,22 @@ export async function runBackups(
     paragraphs([
       tableOf(list, snapshots),
       periodicLines(subject, snapshots),
-      from === undefined ? section('Targets', targets) : [],
+      from === undefined
+        ? [...section('Targets', targets), ...section('Former', status.formerTargets ?? [])]
+        : [],
     ]),
   )
   io.note([
     ...problemLines(list),
+    ...list.problems.flatMap(({ address, isFormer }) =>
+      isFormer && status.formerTargets?.includes(address)
+        ? `If ${address} is gone for good, \`sudo ${subject.command('backup')} --remove ${shellQuote(address)}\` forgets it.`
+        : [],
+    ),
     ...futureLines([...list.backups, ...snapshots]),
     ...silent.map((node) => `warning: ${node} did not answer, so its snapshots are not listed`),
   ])
-  if (list.problems.length > 0) io.exitCode = 1
+  if (list.problems.some(({ isFormer }) => !isFormer)) io.exitCode = 1
 }
 
 /** Returns the snapshots of a project; null if it does not exist or has no standby. */

@@ -1,3 +1,4 @@
+import { parseTarget } from '../../../../../providers/restic/target.ts'
 import { shellQuote } from '../../../../../runtime/shell-quote.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
@@ -6,7 +7,7 @@ import { Dialogue } from '../../../../cli/setup/dialogue.ts'
 import type { BackupPlan, BackupPolicyRequest, BackupRunAnswer } from '../../api/backups/answers.ts'
 import type { PolicyChange } from '../../backups/operations.ts'
 import { call } from '../calls.ts'
-import { connectWithTarget, newPassword } from './access.ts'
+import { connectWithTarget, offerNewPassword } from './access.ts'
 import { watchTasks } from './follow.ts'
 import type { BackupPolicyOptions } from './options.ts'
 import { backupPlanLines, NEXT_PASSWORD, passwordLines, SAME_PASSWORD } from './plan.ts'
@@ -74,12 +75,12 @@ async function changePolicy(
     ...change.to,
     hostKey: plan.targets.find(({ address }) => address === plan.target)?.hostKey ?? undefined,
   }
-  if (!plan.needsPassword) {
+  const password = plan.needsPassword ? await offerNewPassword(api, subject) : undefined
+  if (password === undefined) {
     if (to.password === undefined) tell([SAME_PASSWORD])
     return put(api, subject, { ...change, to })
   }
-  // It is shown before the commit, whose answer may get lost.
-  to.password = newPassword()
+  to.password = password
   tell(passwordLines(subject, to))
   return put(api, subject, { ...change, to }).catch((error) => {
     io.note(NEXT_PASSWORD)
@@ -95,8 +96,10 @@ async function removeTarget(
 ): Promise<void> {
   const plan = await put(api, subject, { remove, dryRun })
   if (json === true) return io.writeJson({ plan })
+  const isListed = plan.formerTargets?.includes(parseTarget(remove).address) === true
   io.print([
-    `The target ${remove} ${dryRun === true ? 'would be' : 'is'} removed. Its backups stay, and \`${subject.command('backups')} --from ${shellQuote(remove)}\` lists them.`,
+    `The target ${remove} ${dryRun === true ? 'would be' : 'is'} removed. Its backups stay, and \`${subject.command('backups')}${isListed ? '' : ` --from ${shellQuote(remove)}`}\` lists them.`,
+    ...(isListed ? ['Remove it once more if the cluster is to forget it and its password.'] : []),
     ...(plan.targets.length === 0 ? [`No target is left, so ${subject.name} gets no more backups.`] : []),
     ...nextDeployLines(plan),
   ])

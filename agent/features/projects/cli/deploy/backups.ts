@@ -7,10 +7,11 @@ import { typedUnseen } from '../../../../cli/typed-lines.ts'
 import { untilSignal } from '../../../../process/signals.ts'
 import type { DeployAnswer, DeployBackups, DeployPlan } from '../../api/deploy/answers.ts'
 import type { DeployRequest } from '../../api/deploy/request.ts'
-import { newPassword } from '../backups/access.ts'
+import { offerNewPassword } from '../backups/access.ts'
 import { NEXT_PASSWORD, SAME_PASSWORD, shownPassword } from '../backups/plan.ts'
 import { idsOf, postRestore, previewLines } from '../backups/restore.ts'
 import { restoreGoal } from '../backups/restore-goal.ts'
+import { projectSubject } from '../backups/subject.ts'
 import { type ProjectWatchOptions, watchAndTell } from '../watching/watch.ts'
 import { refusalLines } from './plan.ts'
 
@@ -25,7 +26,7 @@ const PASSWORD_TRIES_MAX = 3
 
 /**
  * Wraps the call that plans or deploys. Before it returns a plan, it asks a person for the password of existing backups and offers their
- * restore. Before it deploys, it generates and shows the first password of a cluster.
+ * restore. Before it deploys, it offers the first password of a cluster, and shows it if it is taken.
  */
 export function withBackupSteps<Request extends Pick<DeployRequest, 'dryRun' | 'backups'>>(
   io: CliIo,
@@ -34,7 +35,8 @@ export function withBackupSteps<Request extends Pick<DeployRequest, 'dryRun' | '
   put: (request: Request) => Promise<DeployAnswer>,
 ): (request: Request) => Promise<DeployAnswer> {
   let backups: DeployRequest['backups'] = options.restore === false ? { declinesRestore: true } : undefined
-  let needsPassword = false
+  /** The project, if its last plan has found the cluster without a password. */
+  let withoutPassword: string | null = null
   const send = (request: Request): Promise<DeployAnswer> => put({ ...request, ...(backups && { backups }) })
   const mayAsk = !options.dryRun && !options.json && Dialogue.on(io) !== null
   const plan = async (request: Request): Promise<DeployAnswer> => {
@@ -54,16 +56,16 @@ export function withBackupSteps<Request extends Pick<DeployRequest, 'dryRun' | '
     const found = mayAsk && answer.plan.backups?.found
     if (found && (await offerRestore(io, api, options, answer.plan, found, backups?.password)))
       answer = await send(request)
-    needsPassword = answer.plan.backups?.needsPassword === true
+    withoutPassword = answer.plan.backups?.needsPassword ? answer.plan.project : null
     return answer
   }
-  return (request) => {
+  return async (request) => {
     if (request.dryRun) return plan(request)
-    if (!needsPassword) return send(request)
-    const password = newPassword()
+    if (withoutPassword === null) return send(request)
+    const password = await offerNewPassword(api, projectSubject(withoutPassword))
+    io[options.json ? 'note' : 'print']([...(password ? shownPassword(password) : [SAME_PASSWORD]), ''])
+    if (password === undefined) return send(request)
     backups = { ...backups, password }
-    // It is shown before the commit, whose answer may get lost.
-    io[options.json ? 'note' : 'print']([...shownPassword(password), ''])
     return send(request).catch((error) => {
       io.note(NEXT_PASSWORD)
       throw error

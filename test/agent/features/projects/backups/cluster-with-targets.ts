@@ -16,7 +16,7 @@ import { projectServer } from '../api/server.ts'
 type ModelRepositories = Map<
   string,
   { readonly password: string; readonly manifests: BackupManifest[]; everyMs?: number }
->
+> & { beforeAnswer?: (name: string) => Promise<void> }
 
 /** The real operations and records, with hosts that answer from `repositories`. */
 export async function clusterWithTargets(
@@ -32,6 +32,7 @@ export async function clusterWithTargets(
     question: RepositoryQuestion,
   ): Promise<RepositoryAnswer> => {
     const { address, name, password } = question.access
+    await repositories.beforeAnswer?.(name)
     const found = repositories.get(`${address}/${name}`)
     if (found && found.password !== password)
       return { code: 'RESTIC_WRONG_PASSWORD', message: 'wrong password' }

@@ -1,0 +1,77 @@
+/* Which password a repository gets. A cluster has one, but a user may bring others, and releases up to 0.8.0 could generate two. */
+
+import { randomUUID } from 'node:crypto'
+import type { CallOptions } from '../../../../consensus/client.ts'
+import {
+  allTargetsOf,
+  type BackupPolicy,
+  CLUSTER_POLICY,
+} from '../../../../providers/projects/model/backups/policy.ts'
+import { LEVEL } from '../../../cluster/levels/table.ts'
+import { refuseIf } from '../api/requests.ts'
+import { commit, type ProjectRecords } from '../deploy/records.ts'
+import { keyRefusal } from '../deploy/sealed.ts'
+import type { BackupsContext } from './context.ts'
+import { clusterPasswordOf, policyOrNew, storingPolicy } from './policy-edits.ts'
+
+type Store = BackupsContext['store']
+
+/**
+ * Returns the revisions of the passwords that may open the repository of a policy on a target, each value once. A new repository gets
+ * the first: that which the project has already, and otherwise that of the cluster.
+ */
+export function passwordsFor(store: Store, name: string, address: string): readonly string[] {
+  const policy = store.backups.values.get(name)
+  const own = policy ? allTargetsOf(policy) : []
+  const here = (each: BackupPolicy): readonly string[] =>
+    allTargetsOf(each).flatMap((target) => (target.address === address ? target.password : []))
+  const textOf = (revision: string): string | undefined => store.secretValue(revision)?.toString()
+  const used = own.map(({ password }) => password)
+  const revisions = [
+    ...(policy ? here(policy) : []),
+    ...used.filter((revision) => policy && textOf(revision) === textOf(policy.password)),
+    ...used,
+    ...[policy?.password ?? [], clusterPasswordOf(store) ?? []].flat(),
+    ...store.backups.values.values().flatMap(here),
+  ]
+  return [...Map.groupBy(revisions, textOf)].flatMap(([value, [first = '']]) =>
+    value === undefined ? [] : first,
+  )
+}
+
+/** Returns a revision under which a policy has this password already. */
+export function revisionOfPassword(
+  store: Store,
+  preferred: readonly string[],
+  value: string,
+): string | undefined {
+  const all = store.backups.values.values().flatMap((policy) => [policy, ...allTargetsOf(policy)])
+  return [...preferred, ...all.map(({ password }) => password)].find(
+    (revision) => store.secretValue(revision)?.toString() === value,
+  )
+}
+
+/**
+ * Makes a password that of the cluster, unless it has one at the commit. The policy of the cluster keeps it, also without a target.
+ * @returns whether the password was taken
+ * @throws ProjectError, ConsensusError
+ */
+export async function offerPassword(
+  context: ProjectRecords & Pick<BackupsContext, 'clusterOf' | 'levels'>,
+  password: string,
+  call: CallOptions,
+): Promise<boolean> {
+  const { store, clusterOf, levels } = context
+  refuseIf(keyRefusal(context))
+  await levels.require(LEVEL.backups, call)
+  const revision = randomUUID()
+  const decide = () => {
+    if (clusterPasswordOf(store) !== undefined) return { answer: false }
+    const policy = { ...policyOrNew(store, CLUSTER_POLICY, revision, clusterOf().nowMs), password: revision }
+    return {
+      answer: true,
+      operations: [store.storingSecret(revision, Buffer.from(password)), storingPolicy(context, policy)],
+    }
+  }
+  return commit(context, null, decide, call)
+}
