@@ -1,7 +1,13 @@
 import { type Static, Type } from 'typebox'
-import type { AccountEntry } from '../../../../providers/projects/data/account/account.ts'
+import { type AccountEntry, PLACE_STATES } from '../../../../providers/projects/data/account/account.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 import { mayBeStale, Names, text, typed } from '../api/schemas.ts'
+
+const Place = Type.Union([
+  Type.Object({ volume: Type.String() }),
+  Type.Object({ path: Type.String() }),
+  Type.Object({ pool: Type.String(), snapshot: Type.Optional(Type.String()) }),
+])
 
 export const DataPlaceEntry = typed<AccountEntry>(
   Type.Object({
@@ -9,17 +15,23 @@ export const DataPlaceEntry = typed<AccountEntry>(
     node: Type.String(),
     group: text('The name of the project, or of its group'),
     key: text('Of the data item, such as volume:db; pool for a pool and its snapshots'),
-    place: Type.Union([
-      Type.Object({ volume: Type.String() }),
-      Type.Object({ path: Type.String() }),
-      Type.Object({ pool: Type.String(), snapshot: Type.Optional(Type.String()) }),
-    ]),
-    state: Type.Enum(['live', 'standby', 'replaced', 'unsent', 'incoming', 'unused']),
+    place: Place,
+    state: Type.Enum([...PLACE_STATES]),
     bytes: nullable(Type.Integer({ description: 'On the disk; null if it was not counted in time' })),
     at: nullable(text('When it was replaced, or else first used; for a pool, its newest snapshot. ISO 8601')),
     usedBy: Type.Array(text('Another project, a container or a backup repository')),
     keptBecause: nullable(text('Why it may not be deleted by itself')),
     sparedBecause: nullable(text('Why a removal with volumes leaves it')),
+    trashed: Type.Optional(
+      Type.Object(
+        {
+          from: Place,
+          wasLive: Type.Boolean({ description: 'It had the current data when the project was removed' }),
+          expiresAt: text('When it is deleted for good, if its host keeps running. ISO 8601'),
+        },
+        { description: 'In the state trash, where place has the files now and at is the time of deletion' },
+      ),
+    ),
   }),
 )
 
@@ -27,6 +39,7 @@ export const DataAccount = Type.Object({
   project: Type.String(),
   places: Type.Array(DataPlaceEntry),
   silent: { ...Names, description: 'The hosts that did not answer, or run a release before 0.8.0' },
+  withTrash: Type.Optional({ ...Names, description: 'The hosts that have a trash. Others delete at once' }),
   mayBeStale,
 })
 export type DataAccount = Static<typeof DataAccount>

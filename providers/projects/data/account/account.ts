@@ -53,9 +53,28 @@ export interface Inventory {
   readonly replacedPools: readonly string[]
   /** The restores that lacked excluded files, each with the hosts whose replaced data may not bear its id. */
   readonly exclusions: readonly { readonly id: string; readonly nodes: readonly string[] }[]
+  /** Absent on a host that runs a release before 0.9.0, which deletes at once. */
+  readonly trash?: TrashInventory
 }
 
-export const PLACE_STATES = ['live', 'standby', 'replaced', 'unsent', 'incoming', 'unused'] as const
+/** What the trash of a host means for one record. */
+export interface TrashInventory {
+  /** Those of the whole project, in the inventory of the project's own name. */
+  readonly entries: readonly AccountEntry[]
+  /** Why places cannot go to the trash, and therefore stay, by their ids. */
+  readonly obstacles: Readonly<Record<string, string>>
+}
+
+export const PLACE_STATES = [
+  'live',
+  'standby',
+  'replaced',
+  'unsent',
+  'incoming',
+  'unused',
+  'other',
+  'trash',
+] as const
 
 /** A place with its verdict. */
 export interface AccountEntry extends Pick<FoundPlace, 'place' | 'bytes' | 'at' | 'usedBy'> {
@@ -71,6 +90,14 @@ export interface AccountEntry extends Pick<FoundPlace, 'place' | 'bytes' | 'at' 
   readonly keptBecause: string | null
   /** Why `remove --volumes` leaves it; null if that deletes it. */
   readonly sparedBecause: string | null
+  /** Only in the state `trash`. `place` is then where the files are now, and `at` is when they were deleted. */
+  readonly trashed?: {
+    readonly from: AccountPlace
+    /** It had the current data when the project was removed. */
+    readonly wasLive: boolean
+    /** When it is deleted for good, if its host keeps running. ISO 8601. */
+    readonly expiresAt: string
+  }
 }
 
 export function placeId(node: string, place: AccountPlace): string {
