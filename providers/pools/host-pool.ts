@@ -104,6 +104,10 @@ export class HostPool implements Pool {
     return this.#ask('deleteSnapshots', [names], signal)
   }
 
+  renameSnapshot(name: string, to: string, signal: AbortSignal): Promise<void> {
+    return this.#ask('renameSnapshot', [name, to], signal)
+  }
+
   flush(signal: AbortSignal): Promise<void> {
     return this.#ask('flush', [], signal)
   }

@@ -9,6 +9,7 @@
  *       live-EPOCH, live       the writable subvolumes, and the link through which containers bind one
  *       snapshots/NAME         complete and on the disk; a name with a leading + is not yet confirmed
  *       incoming/, twin/       used while a stream is received, and emptied before the next one
+ *   DATA_DIR/.pools/.trash-ID/ a pool in the trash, which is not mounted
  *
  * While the pool is not mounted or has no writable subvolume, `live` is a dangling link. Docker then refuses to start a container
  * instead of giving it an empty folder.
@@ -76,6 +77,18 @@ export class HostPools implements Pools {
 
   async delete(name: string, signal: AbortSignal): Promise<void> {
     if (await this.#mayHavePools()) await this.#ask('delete', [name], signal)
+  }
+
+  moveToTrash(name: string, id: string, signal: AbortSignal): Promise<void> {
+    return this.#ask('moveToTrash', [name, id], signal)
+  }
+
+  takeFromTrash(id: string, name: string, signal: AbortSignal): Promise<void> {
+    return this.#ask('takeFromTrash', [id, name], signal)
+  }
+
+  eraseTrashed(id: string, signal: AbortSignal): Promise<void> {
+    return this.#ask('eraseTrashed', [id], signal)
   }
 
   async faultOf(name: string, signal: AbortSignal): Promise<string | null> {

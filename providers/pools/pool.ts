@@ -83,6 +83,8 @@ export interface Pool {
   /** Creates a snapshot, and returns for how many milliseconds containers were frozen. Returns null if nothing has changed. */
   snapshot(order: SnapshotOrder, signal: AbortSignal): Promise<number | null>
   deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void>
+  /** Gives a snapshot a name that no other has. */
+  renameSnapshot(name: string, to: string, signal: AbortSignal): Promise<void>
   /** Brings all earlier writes to this host's disk. @throws PoolError if the pool may have lost one of them */
   flush(signal: AbortSignal): Promise<void>
   /** Yields a snapshot as a compressed stream: only its difference to `parent`, if given. The parent may be the newer of the two. */
@@ -134,6 +136,12 @@ export interface Pools {
   create(name: string, dataBytes: number, signal: AbortSignal, needsLargeNodes?: boolean): Promise<void>
   /** Deletes a pool with all its data, if it exists. */
   delete(name: string, signal: AbortSignal): Promise<void>
+  /** Unmounts a pool, if it exists, and renames its folder to `trashedPoolFolder(id)`. */
+  moveToTrash(name: string, id: string, signal: AbortSignal): Promise<void>
+  /** Undoes `moveToTrash`, under a name that no pool has. */
+  takeFromTrash(id: string, name: string, signal: AbortSignal): Promise<void>
+  /** Deletes what `moveToTrash` has renamed, if it exists. */
+  eraseTrashed(id: string, signal: AbortSignal): Promise<void>
   /** Returns why a pool takes no writes, as after errors of its disk; null if it takes them, or is only full. */
   faultOf(name: string, signal: AbortSignal): Promise<string | null>
   /** Waits until Docker asks the helper to stop, and keeps the helper running during `work`, for the ten seconds that Docker allows. */

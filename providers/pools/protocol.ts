@@ -34,6 +34,11 @@ export function checkedName(name: string, pattern: RegExp): string {
   throw new PoolError('POOL_FAILED', `${JSON.stringify(name)} is not a valid name for a pool or a snapshot`)
 }
 
+/** Returns the name of a pool's folder while it is in the trash. No pool can have that name. @throws PoolError for a wrong id */
+export function trashedPoolFolder(id: string): string {
+  return `.trash-${checkedName(id, POOL_NAME)}`
+}
+
 /**
  * Returns the systemd slice for the containers of a pool. On cgroup v2, runc refuses health checks and `docker exec` while the
  * container's own group is frozen. While only the slice above it is frozen, they wait.

@@ -8,8 +8,18 @@ import { lookAt, putInPlace } from './helper/place-files.ts'
 import { serveStore } from './helper/rest-server.ts'
 import { surveyParts } from './helper/survey.ts'
 import { completeSwap, createPaths, discardSwap, planSwap } from './helper/swaps.ts'
+import {
+  eraseInTrash,
+  forgetInTrash,
+  listTrash,
+  moveToTrash,
+  noteGroupInTrash,
+  noteInTrash,
+  takeFromTrash,
+} from './helper/trash.ts'
 
 const TASKS = {
+  ...{ noteInTrash, noteGroupInTrash, moveToTrash, listTrash, takeFromTrash, eraseInTrash, forgetInTrash },
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
   ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames },
   ...{ surveyParts, lookAt, putInPlace, listStored, compareFiles, editFiles },

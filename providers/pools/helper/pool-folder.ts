@@ -13,7 +13,7 @@ import type { HelperCall } from '../../helpers/protocol.ts'
 import { PoolError } from '../errors.ts'
 import { POOLS_PATH } from '../invocation.ts'
 import { type PoolSupport, poolBytesFor } from '../pool.ts'
-import { checkedName, MOUNT_NAME, POOL_NAME } from '../protocol.ts'
+import { checkedName, MOUNT_NAME, POOL_NAME, trashedPoolFolder } from '../protocol.ts'
 import { hasDriver } from './devices.ts'
 import { canFreeze, GROUPS } from './freezer.ts'
 import { mountableSectorBytes } from './sectors.ts'
@@ -113,16 +113,29 @@ export class PoolFolder {
   delete(_call: HelperCall, name: string): Promise<void> {
     return this.#changes.run(async () => {
       await this.#unfinished.erase()
-      const open = this.#find(name)
-      if (open === null) return
-      try {
-        open.deletion.abort()
-        await Promise.allSettled(open.calls)
-        await open.storage.unmount()
-        await rename(join(ROOT, name), UNFINISHED)
-      } finally {
-        this.#open.delete(name)
-      }
+      await this.#moveAway(name, UNFINISHED)
+      await this.#unfinished.erase()
+    })
+  }
+
+  moveToTrash(_call: HelperCall, name: string, id: string): Promise<void> {
+    return this.#changes.run(() => this.#moveAway(name, join(ROOT, trashedPoolFolder(id))))
+  }
+
+  takeFromTrash(_call: HelperCall, id: string, name: string): Promise<void> {
+    return this.#changes.run(async () => {
+      if (this.#find(name) !== null) throw new PoolError('POOL_FAILED', `the pool "${name}" exists already`)
+      await this.#moveIn(join(ROOT, trashedPoolFolder(id)), name)
+      await this.#find(name)?.storage.mount()
+    })
+  }
+
+  eraseTrashed(_call: HelperCall, id: string): Promise<void> {
+    return this.#changes.run(async () => {
+      const folder = join(ROOT, trashedPoolFolder(id))
+      await this.#unfinished.erase()
+      if (!existsSync(folder)) return
+      await rename(folder, UNFINISHED)
       await syncPath(ROOT)
       await this.#unfinished.erase()
     })
@@ -168,14 +181,35 @@ export class PoolFolder {
         throw new PoolError('POOL_NO_ROOM', `${lack}; free some room there`)
       })
       await flush(UNFINISHED)
-      const folder = join(ROOT, name)
-      // Docker creates this folder when a container binds a part of a deleted pool.
-      if (existsSync(folder)) await rename(folder, join(ROOT, `.stray-${name}-${Date.now()}`))
-      await rename(UNFINISHED, folder)
-      await syncPath(ROOT)
+      await this.#moveIn(UNFINISHED, name)
     } finally {
       await this.#unfinished.erase()
     }
+  }
+
+  async #moveIn(from: string, name: string): Promise<void> {
+    const folder = join(ROOT, name)
+    // Docker creates this folder when a container binds a part of a deleted pool.
+    if (existsSync(folder)) await rename(folder, join(ROOT, `.stray-${name}-${Date.now()}`))
+    await rename(from, folder)
+    await syncPath(ROOT)
+  }
+
+  /** Ends the calls on a pool, unmounts it and renames its folder. A missing pool is no error. */
+  async #moveAway(name: string, to: string): Promise<void> {
+    const open = this.#find(name)
+    if (open === null) return
+    try {
+      open.deletion.abort()
+      await Promise.allSettled(open.calls)
+      // The unmount is lazy, so it would not wait for the last writes. A damaged pool takes none, and must go all the same.
+      if (to !== UNFINISHED) await flush(open.storage.path).catch(logFailure)
+      await open.storage.unmount()
+      await rename(join(ROOT, name), to)
+    } finally {
+      this.#open.delete(name)
+    }
+    await syncPath(ROOT)
   }
 
   #find(name: string): OpenPool | null {

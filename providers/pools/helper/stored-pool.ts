@@ -182,6 +182,15 @@ export class StoredPool {
     })
   }
 
+  renameSnapshot(call: HelperCall, name: string, to: string): Promise<void> {
+    return this.#change(call, async () => {
+      if (await exists(this.#snapshot(to)))
+        throw new PoolError('POOL_FAILED', `the snapshot "${to}" exists already`)
+      await rename(this.#snapshot(name), this.#snapshot(to))
+      await flush(this.#path)
+    })
+  }
+
   flush(call: HelperCall): Promise<void> {
     return this.#change(call, () => this.#changeCheck.flush('awaited'))
   }

@@ -6,6 +6,7 @@ import type { MoveHelpers } from './move/helpers.ts'
 import type { MoveAttempt, MoveSteps } from './move/steps.ts'
 import type { NameHelper } from './names/helper.ts'
 import type { Storage } from './storage.ts'
+import type { HostTrash } from './trash/entries.ts'
 
 /** What the code that manages projects' data needs of this host. */
 export interface DataHost {
@@ -27,6 +28,8 @@ export interface DataHost {
   /** Loads the helper that renames data. A host without it must not have `mayName`. */
   readonly names?: () => NameHelper
   readonly takenNames?: TakenNames
+  /** A host without it deletes none of the users' data. */
+  readonly trash?: HostTrash
   readonly restores: () => HostRestores
   /** `get` loads them, and `peek` returns null until then. Without them, a move copies only after the project has stopped. */
   readonly moveHelpers?: { get(): MoveHelpers; peek(): MoveHelpers | null }

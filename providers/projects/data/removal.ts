@@ -12,7 +12,6 @@ import { unblock } from './names/arrival.ts'
 import { forgetPool } from './names/hiding.ts'
 import { helperOf } from './names/renaming.ts'
 import { EDITS_FOLDER, holds } from './places.ts'
-import { deletePlace } from './settle.ts'
 
 /** Tells whether the user has agreed to the deletion of a place. Without a list, all that is the project's own may go. */
 export function isListed({ deletes }: Project, node: string, place: AccountPlace): boolean {
@@ -20,8 +19,8 @@ export function isListed({ deletes }: Project, node: string, place: AccountPlace
 }
 
 /**
- * Deletes the volumes and folders of a project on this host that the user has confirmed, unless the account spares them now. Call it
- * within `DataMarks.alone`. @throws DockerError
+ * Puts the volumes and folders of a project on this host that the user has confirmed into the trash, unless the account spares them now.
+ * Call it within `DataMarks.alone`. @throws DockerError, ResticError
  */
 export async function removeData(host: DataHost, project: Project, signal: AbortSignal): Promise<void> {
   const { marks, node, log } = host
@@ -33,14 +32,19 @@ export async function removeData(host: DataHost, project: Project, signal: Abort
     return
   }
   const inventory = await inventoryOf(host, { name, record: project }, [], signal)
+  const { trashPlace } = await import('./trash/places.ts')
   const entries = accountOf({ name, record: project, inventories: [inventory], silent: [], lacking: [] })
-  for (const { place, sparedBecause } of entries) {
+  for (const { id, place, state, sparedBecause } of entries) {
     if ('pool' in place || !isListed(project, node, place)) continue
-    if (sparedBecause === null) await deletePlace(host, name, place, signal)
-    else if (project.deletes !== undefined)
-      log.warn({ project: name }, `${accountPlaceText(place)} of "${name}" stays, since ${sparedBecause}`)
+    const { keys = [] } = inventory.places.find((each) => placeId(node, each.place) === id) ?? {}
+    const why =
+      sparedBecause ?? (await trashPlace(host, name, { place, keys, wasLive: state === 'live' }, signal))
+    if (why !== null && (project.deletes !== undefined || sparedBecause === null))
+      log.warn({ project: name }, `${accountPlaceText(place)} of "${name}" stays, since ${why}`)
   }
-  await host.storage.deletePath(host.dataDir(), posix.join(EDITS_FOLDER, name), signal)
+  const edits = { path: posix.join(host.dataDir(), EDITS_FOLDER, name) }
+  if (await host.storage.has(edits, signal))
+    await trashPlace(host, name, { place: edits, keys: ['edits'], wasLive: false }, signal)
   await freeNames(host, project, before, signal)
   const { places } = await inventoryOf(host, { name, record: project }, [], signal)
   const own = places.flatMap(({ place, foreignBecause, isOutside }) =>

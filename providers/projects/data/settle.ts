@@ -1,9 +1,6 @@
-import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { DataPlace, Home, Project } from '../model/project.ts'
-import { pathBelow } from '../spec/mounts.ts'
 import { noteRestoreElsewhere } from './account/notes.ts'
-import { usersOf, userText } from './account/users.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
 import {
@@ -22,7 +19,7 @@ import { forgetPool, hidePool } from './names/hiding.ts'
 import { givenUpMark, leftoverMark } from './names/leftovers.ts'
 import { placesAfter } from './names/planning.ts'
 import { finishRenamings, hasBegun, rename } from './names/renaming.ts'
-import { type DataLocations, holds, leftBehindText, placeText, shortHash } from './places.ts'
+import { type DataLocations, groupsOf, holds, leftBehindText, shortHash } from './places.ts'
 
 const CLOCKS_APART_MS = 600_000
 
@@ -155,7 +152,10 @@ async function withNamesSettled(
   return marks
 }
 
-/** Deletes the volumes and folders of a copy. Absolute paths stay: they are the user's, and could be a file server's. */
+/**
+ * Deletes the volumes and folders of a copy on which the project has never started. A complete copy goes to the trash, in case its
+ * source is lost. Absolute paths stay: they are the user's, and could be a file server's.
+ */
 export async function deleteCopy(
   host: DataHost,
   project: string,
@@ -163,38 +163,19 @@ export async function deleteCopy(
   signal: AbortSignal,
 ): Promise<void> {
   await host.moveHelpers?.get().end(project)
+  const { deleteScratch, trashPlace } = await import('./trash/places.ts')
   const { swaps = [] } = copy
+  if (copy.isEqual)
+    for (const keys of groupsOf(copy.places)) {
+      const [key = ''] = keys
+      const place = copy.places[key] as DataPlace
+      if (!key.startsWith('path:')) await trashPlace(host, project, { place, keys, wasLive: false }, signal)
+    }
   await discardStaged(host, swaps, signal)
   const isStaged = (place: DataPlace): boolean =>
     'path' in place && swaps.some(({ staged }) => staged && holds(staged, place))
   for (const [key, place] of Object.entries(copy.places))
-    if (!key.startsWith('path:') && !isStaged(place)) await deletePlace(host, project, place, signal)
-}
-
-/** Deletes a volume, or a folder that we have made for the project, unless somebody else uses it. @throws DockerError */
-export async function deletePlace(
-  host: DataHost,
-  project: string,
-  place: DataPlace,
-  signal: AbortSignal,
-): Promise<void> {
-  const { storage, log } = host
-  const stays = (why: string) =>
-    log.warn({ project }, `${placeText(place)} of "${project}" stays, since ${why}`)
-  await host.moveHelpers?.peek()?.end(project)
-  const [user] = await usersOf(host, project, [place], signal)
-  if (user !== undefined) return stays(`${userText(user)} uses it`)
-  if ('volume' in place) {
-    if (!(await storage.deleteVolume(place.volume, signal))) stays('a container uses it')
-    return
-  }
-  const root = host.dataDir()
-  const relative = pathBelow(root, place.path) ?? ''
-  if (relative.split(/[./]/)[0] !== project) return stays('it lies outside of the folders of the project')
-  await storage.deletePath(root, relative, signal)
-  for (let above = posix.dirname(relative); above !== '.'; above = posix.dirname(above))
-    if ((await storage.look(posix.join(root, above), signal)) === 'empty')
-      await storage.deletePath(root, above, signal)
+    if (!key.startsWith('path:') && !isStaged(place)) await deleteScratch(host, project, place, signal)
 }
 
 async function keepCopy(

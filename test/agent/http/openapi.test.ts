@@ -102,6 +102,8 @@ t.test('every route is described, with its permission', async (t) => {
     'POST /api/v1/snapshot/backups/restore',
     'GET /api/v1/projects/*/data',
     'DELETE /api/v1/projects/*/data/*',
+    'POST /api/v1/projects/*/data/*/recover',
+    'GET /api/v1/trash',
     'GET /api/v1/projects/*/snapshots',
     'DELETE /api/v1/projects/*/snapshots/*',
     'PUT /api/v1/projects/*/source',

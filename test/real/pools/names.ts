@@ -11,6 +11,7 @@ import { Storage } from '../../../providers/projects/data/storage.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { namingOf } from '../project-data/name-helper.ts'
+import { trashOf } from '../trash/host-trash.ts'
 import { type PoolSite, sh, signal } from './site.ts'
 
 /** Leads one project into a pool, through a restore, and out again, and looks at its data by the names of its Compose file. */
@@ -21,6 +22,7 @@ export async function poolNameScenario(t: Test, site: PoolSite): Promise<void> {
     ...{ node, dataDir, storage, marks: new DataMarks(storage, dataDir), log: memoryLog().log },
     ...namingOf(t, node, site.real),
     pools: site.agent(node),
+    trash: trashOf(node, site.real),
     stateDir: join(site.folder, 'state', node),
     now: () => ({ bootId: 'first', uptimeMs: performance.now(), wallMs: Date.now() }),
   }

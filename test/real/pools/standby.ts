@@ -13,6 +13,7 @@ import type { PoolMoveKind } from '../../../providers/projects/model/operation.t
 import type { PooledProject } from '../../../providers/projects/model/pooled.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
+import { trashOf } from '../trash/host-trash.ts'
 import { editsInPool } from './carrying.ts'
 import { ENTRIES, nodeBytesOf } from './formats.ts'
 import { poolNameScenario } from './names.ts'
@@ -28,6 +29,7 @@ async function agentOf(site: PoolSite, node: string, world: World, bootId = 'fir
   const host = {
     ...{ node, dataDir, storage, marks: new DataMarks(storage, dataDir), log: memoryLog().log },
     pools: site.agent(node),
+    trash: trashOf(node, site.real),
     stateDir: join(site.folder, 'state', node),
     now: () => ({ bootId, uptimeMs: performance.now() + world.skippedMs, wallMs: Date.now() }),
   }

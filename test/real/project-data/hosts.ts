@@ -16,10 +16,12 @@ import { DataMarks } from '../../../providers/projects/data/marks.ts'
 import type { DataLocations } from '../../../providers/projects/data/places.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import type { HostSurvey } from '../../../providers/projects/data/survey.ts'
+import type { HostTrash } from '../../../providers/projects/data/trash/entries.ts'
 import type { DataPlace, Project } from '../../../providers/projects/model/project.ts'
 import type { ProjectShape, Version } from '../../../providers/projects/model/version.ts'
 import { listing } from '../../providers/projects/data/listing.ts'
 import { RealEngine } from '../docker/engine.ts'
+import { trashOf } from '../trash/host-trash.ts'
 
 export const NEVER = new AbortController().signal
 export const log = pino({ level: process.env.TEST_LOG ?? 'silent' })
@@ -33,6 +35,7 @@ export class TestHost implements DataHost {
   readonly storage: Storage
   readonly marks: DataMarks
   readonly data: LocalData
+  readonly trash: HostTrash
   moveHelpers: DataHost['moveHelpers']
 
   constructor(node: string, product: RealEngine['product'] = 'docker', launcher: readonly string[] = []) {
@@ -45,6 +48,7 @@ export class TestHost implements DataHost {
     )
     const folder: DataFolder = new DataFolder({ path: this.dataDir, defaultPath: '/nowhere' }, this)
     this.marks = new DataMarks(this.storage, this.dataDir)
+    this.trash = trashOf(node, this.engine)
     this.data = new LocalData(this)
   }
 

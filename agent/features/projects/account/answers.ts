@@ -43,3 +43,18 @@ export const DataAccount = Type.Object({
   mayBeStale,
 })
 export type DataAccount = Static<typeof DataAccount>
+
+export const RecoveredEntry = Type.Object({
+  id: text('That it had in the trash'),
+  node: Type.String(),
+  place: Place,
+  path: text('The folder of the host in which root can read the files'),
+  isAdoptable: Type.Boolean({ description: 'The project is removed, and its next deploy finds these data' }),
+})
+export type RecoveredEntry = Static<typeof RecoveredEntry>
+
+export const TrashProjects = Type.Object({
+  projects: { ...Names, description: 'Those with entries in the trash that the caller may read' },
+  silent: { ...Names, description: 'The hosts that did not answer, or run a release before 0.9.0' },
+})
+export type TrashProjects = Static<typeof TrashProjects>

@@ -1,6 +1,7 @@
 import type { AccountEntry, Inventory } from '../../../../providers/projects/data/account/account.ts'
 import type { DeletionOrder } from '../../../../providers/projects/data/account/deletion.ts'
 import type { Intent } from '../../../../providers/projects/data/account/users.ts'
+import type { Recovered } from '../../../../providers/projects/data/trash/recovery.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { type DataPlace, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
 import type { FolderQuestion, FolderState } from '../../../../providers/restic/file-edits.ts'
@@ -32,6 +33,8 @@ export type AccountQuestion =
   | { readonly kind: 'stored'; readonly targets: readonly string[] }
   | { readonly kind: 'folders'; readonly folders: readonly FolderQuestion[] }
   | ({ readonly kind: 'delete' } & DeletionOrder)
+  | { readonly kind: 'erase' | 'recover'; readonly project: string; readonly id: string }
+  | { readonly kind: 'trash' }
 
 /** What the hosts have of some records. */
 export interface Inventories {
@@ -59,17 +62,27 @@ export class AccountHosts {
     isMeasured: boolean,
     signal: AbortSignal,
   ): Promise<Inventories> {
-    const members = this.#host.membership.members().filter(({ meta }) => RUNS_PROJECTS in meta)
-    const nodes = [...new Set([...members.map(({ name }) => name), ...this.#host.projectHosts()])].sort()
-    const answers = await Promise.all(
-      nodes.map((node) =>
-        this.#ask(node, { kind: 'inventory', records, isMeasured }, ASK_MS, signal).catch(() => null),
-      ),
+    const { found, silent } = await this.#askAll<Inventory>(
+      { kind: 'inventory', records, isMeasured },
+      signal,
     )
-    return {
-      inventories: answers.flatMap((answer) => (Array.isArray(answer) ? (answer as Inventory[]) : [])),
-      silent: nodes.filter((_, at) => !Array.isArray(answers[at])),
-    }
+    return { inventories: found, silent }
+  }
+
+  /** Asks the same hosts which projects have something in their trash. Never rejects. */
+  async projectsInTrash(signal: AbortSignal): Promise<{ projects: string[]; silent: string[] }> {
+    const { found, silent } = await this.#askAll<string>({ kind: 'trash' }, signal)
+    return { projects: [...new Set(found)].sort(), silent }
+  }
+
+  /** Has a host delete an entry of its trash for good. @throws ProjectError `PRJ_REFUSED` */
+  async erase(project: string, { node, id }: AccountEntry, signal: AbortSignal): Promise<void> {
+    await this.#ask(node, { kind: 'erase', project, id }, DELETE_MS, signal)
+  }
+
+  /** Has a host bring an entry back from its trash. @throws ProjectError `PRJ_REFUSED` */
+  async recover(project: string, { node, id }: AccountEntry, signal: AbortSignal): Promise<Recovered> {
+    return (await this.#ask(node, { kind: 'recover', project, id }, DELETE_MS, signal)) as Recovered
   }
 
   /**
@@ -104,6 +117,21 @@ export class AccountHosts {
     signal: AbortSignal,
   ): Promise<void> {
     await this.#ask(node, { kind: 'delete', ...order }, DELETE_MS, signal)
+  }
+
+  async #askAll<Item>(
+    question: AccountQuestion,
+    signal: AbortSignal,
+  ): Promise<{ found: Item[]; silent: string[] }> {
+    const members = this.#host.membership.members().filter(({ meta }) => RUNS_PROJECTS in meta)
+    const nodes = [...new Set([...members.map(({ name }) => name), ...this.#host.projectHosts()])].sort()
+    const answers = await Promise.all(
+      nodes.map((node) => this.#ask(node, question, ASK_MS, signal).catch(() => null)),
+    )
+    return {
+      found: answers.flatMap((answer) => (Array.isArray(answer) ? (answer as Item[]) : [])),
+      silent: nodes.filter((_, at) => !Array.isArray(answers[at])),
+    }
   }
 
   async #ask(

@@ -5,9 +5,12 @@ import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { paragraphs, renderTable, section } from '../../../cli/table.ts'
 import type { DataAccount } from './answers.ts'
+import { trashTable } from './trash-lines.ts'
 
 /** Describes the account of a project for people. */
-export function accountLines({ project, places, silent }: DataAccount): readonly string[] {
+export function accountLines(account: DataAccount): readonly string[] {
+  const { project, silent } = account
+  const places = account.places.filter(({ state }) => state !== 'trash')
   const rows = places.map((each) => [
     each.id,
     each.node,
@@ -30,9 +33,10 @@ export function accountLines({ project, places, silent }: DataAccount): readonly
     renderTable(
       ['ID', 'HOST', 'STATE', 'SIZE', 'AGE', 'PLACE'],
       rows,
-      `no host that answers has data of ${project}`,
+      `no host that answers has data of ${project}${places.length < account.places.length ? ' outside of the trash' : ''}`,
     ),
     [...remarks, ...silentLines(silent), ...offer],
+    trashTable(account),
   ])
 }
 

@@ -1,13 +1,16 @@
 import {
   type AccountEntry,
   accountPlaceText,
+  type Inventory,
   PLACE_STATES,
 } from '../../../../providers/projects/data/account/account.ts'
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
 import { accountOf, type Evidence } from '../../../../providers/projects/data/account/verdicts.ts'
+import type { Recovered } from '../../../../providers/projects/data/trash/recovery.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { DataDeletion } from '../../../../providers/projects/schedule/commands.ts'
+import { compareText } from '../../../../runtime/text.ts'
 import type { ProjectsContext } from '../api/context.ts'
 
 type AccountContext = Pick<ProjectsContext, 'store' | 'accounts' | 'clusterOf'>
@@ -16,6 +19,8 @@ type AccountContext = Pick<ProjectsContext, 'store' | 'accounts' | 'clusterOf'>
 export interface Account {
   readonly places: readonly AccountEntry[]
   readonly silent: readonly string[]
+  /** The hosts that have answered, and do not delete at once. */
+  readonly withTrash: readonly string[]
   readonly evidence: readonly Evidence[]
 }
 
@@ -31,7 +36,9 @@ export async function takeAccount(
   ]
   const names = [...new Set([project, ...groups.map(({ name }) => name)])]
   const { inventories, silent } = await accounts.inventories(names, isMeasured, signal)
-  const evidence = names.map(
+  // A host with a trash adds the groups of which it has recovered data.
+  const added = inventories.flatMap(({ record, trash }) => (trash ? record : []))
+  const evidence = [...new Set([...names, ...added])].map(
     (name): Evidence => ({
       name,
       record: store.projects.values.get(name),
@@ -42,7 +49,23 @@ export async function takeAccount(
       ),
     }),
   )
-  return { places: onceEach(evidence.flatMap(accountOf)), silent, evidence }
+  const places = withTrashOf(onceEach(evidence.flatMap(accountOf)), inventories)
+  const withTrash = [...new Set(inventories.flatMap(({ node, trash }) => (trash ? node : [])))]
+  return { places, silent, withTrash, evidence }
+}
+
+/** Keeps the places that cannot go to the trash, and adds the entries of the trash, the latest first. */
+function withTrashOf(
+  places: readonly AccountEntry[],
+  inventories: readonly Inventory[],
+): readonly AccountEntry[] {
+  const obstacles = new Map(inventories.flatMap(({ trash }) => Object.entries(trash?.obstacles ?? {})))
+  const judged = places.map((each) => {
+    const why = obstacles.get(each.id) ?? null
+    return { ...each, keptBecause: each.keptBecause ?? why, sparedBecause: each.sparedBecause ?? why }
+  })
+  const entries = inventories.flatMap(({ trash }) => trash?.entries ?? [])
+  return [...judged, ...entries.toSorted((a, b) => compareText(b.at ?? '', a.at ?? ''))]
 }
 
 /** The versions of two groups can name the same volume after a service has changed its group. The group that needs it most counts. */
@@ -54,7 +77,10 @@ function onceEach(entries: readonly AccountEntry[]): readonly AccountEntry[] {
   )
 }
 
-/** Has its host delete one place, and returns what that was. @throws ProjectError `PRJ_NOT_FOUND`, `PRJ_REFUSED` */
+/**
+ * Has its host put one place into the trash, or delete an entry of the trash for good, and returns what that was.
+ * @throws ProjectError `PRJ_NOT_FOUND`, `PRJ_REFUSED`
+ */
 export async function deletePlaceOf(
   context: AccountContext,
   project: string,
@@ -63,14 +89,9 @@ export async function deletePlaceOf(
 ): Promise<AccountEntry> {
   const { places, silent, evidence } = await takeAccount(context, project, { signal })
   const entry = places.find((each) => each.id === id)
+  if (entry?.state === 'trash') return context.accounts.erase(project, entry, signal).then(() => entry)
   const basis = evidence.find(({ name }) => name === entry?.group)
-  if (entry === undefined || basis === undefined) {
-    const unasked = silent.length > 0 ? `, but ${silent.join(', ')} did not answer` : ''
-    throw new ProjectError(
-      'PRJ_NOT_FOUND',
-      `no place of "${project}" has that id${unasked}; \`constellation projects data ${project}\` lists them`,
-    )
-  }
+  if (entry === undefined || basis === undefined) throw unknownId('place', project, silent)
   if (entry.keptBecause !== null)
     throw new ProjectError(
       'PRJ_REFUSED',
@@ -79,6 +100,27 @@ export async function deletePlaceOf(
   const { record: _, ...answers } = basis
   await context.accounts.delete(entry, { ...answers, id }, signal)
   return entry
+}
+
+/** Has its host bring an entry back from the trash. @throws ProjectError `PRJ_NOT_FOUND`, `PRJ_REFUSED` */
+export async function recoverEntryOf(
+  context: AccountContext,
+  project: string,
+  id: string,
+  signal: AbortSignal,
+): Promise<Recovered & Pick<AccountEntry, 'id' | 'node'>> {
+  const { places, silent } = await takeAccount(context, project, { signal })
+  const entry = places.find((each) => each.id === id && each.state === 'trash')
+  if (entry === undefined) throw unknownId('entry of the trash', project, silent)
+  return { id, node: entry.node, ...(await context.accounts.recover(project, entry, signal)) }
+}
+
+function unknownId(what: string, project: string, silent: readonly string[]): ProjectError {
+  const unasked = silent.length > 0 ? `, but ${silent.join(', ')} did not answer` : ''
+  return new ProjectError(
+    'PRJ_NOT_FOUND',
+    `no ${what} of "${project}" has that id${unasked}; \`constellation projects data ${project}\` lists them`,
+  )
 }
 
 /**

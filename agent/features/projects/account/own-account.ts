@@ -5,12 +5,16 @@ import { withSizes } from '../../../../providers/projects/data/account/sizes.ts'
 import { refusalFor, removalRefusal, usersOfData } from '../../../../providers/projects/data/account/users.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { poolsOf } from '../../../../providers/projects/data/standby/found-pools.ts'
+import { readTrash } from '../../../../providers/projects/data/trash/entries.ts'
+import { eraseEntry } from '../../../../providers/projects/data/trash/erasure.ts'
+import { recoverEntry } from '../../../../providers/projects/data/trash/recovery.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { recordOn } from '../../../../providers/projects/model/record.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import type { OwnPools } from '../wiring/own-pools.ts'
 import type { AccountQuestion } from './hosts.ts'
+import { inventoriesWithTrash } from './own-trash.ts'
 
 interface OwnAccountCollaborators {
   readonly data: DataHost
@@ -45,6 +49,16 @@ export async function answerAccount(
       // An old record could call data replaced that the project has gone back to.
       await store.refresh({ signal, timeoutMs: CONFIRM_MS })
       return deleteReplaced(pools().host, pools().standbys, question, signal).then(() => null)
+    case 'erase':
+      return eraseEntry(pools().host, question.project, question.id, signal).then(() => null)
+    case 'recover':
+      // An old record could lack the deploy that has taken the former names since.
+      await store.refresh({ signal, timeoutMs: CONFIRM_MS })
+      return recoverEntry(pools().host, pools().standbys, question, signal)
+    case 'trash': {
+      const { entries } = await inventories.run(() => readTrash(data, null, signal))
+      return [...new Set(entries.map(({ project }) => project))]
+    }
     case 'stored': {
       const helper = data.names?.()
       if (!helper || !(await helper.isAvailable(signal)))
@@ -65,7 +79,7 @@ export async function answerAccount(
         const inventory = await inventoryOf(host, subject, await poolsOf(host, name, signal), signal)
         return question.isMeasured ? withSizes(host, inventory, signal) : inventory
       }
-      return inventories.run(() => Promise.all(question.records.map(take)))
+      return inventories.run(() => inventoriesWithTrash(host, question, take, signal))
     }
   }
 }

@@ -1,5 +1,6 @@
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
+import { knownCaller } from '../../../http/base/permissions.ts'
 import { firstParam } from '../../../http/base/query.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import { query } from '../../../http/base/schemas.ts'
@@ -7,13 +8,13 @@ import type { Routes } from '../../../http/route-table.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { projectName } from '../api/project-routes.ts'
 import { answering } from '../api/requests.ts'
-import { onProject, withoutVolumeOwners } from '../api/rights.ts'
+import { onProject, ownersOf, withoutVolumeOwners } from '../api/rights.ts'
 import { isCurrent, refresh } from '../deploy/records.ts'
-import { DataAccount, DataPlaceEntry } from './answers.ts'
+import { DataAccount, DataPlaceEntry, RecoveredEntry, TrashProjects } from './answers.ts'
 
 const operations = () => import('./operations.ts')
 
-/** Adds the routes that list the data of a project on all hosts, and delete replaced data. */
+/** Adds the routes that list the data of a project on all hosts, delete old data, and recover them from the trash. */
 export function addAccountRoutes(routes: Routes, context: ProjectsContext): void {
   routes.add({
     method: 'GET',
@@ -29,12 +30,13 @@ export function addAccountRoutes(routes: Routes, context: ProjectsContext): void
         isMeasured: firstParam(request.query, 'sizes') !== 'false',
         signal: clientSignal(reply),
       }
-      const { places, silent } = await (await operations()).takeAccount(context, project, options)
+      const { places, silent, withTrash } = await (await operations()).takeAccount(context, project, options)
       const sharers = (await operations()).sharersOf(context, project)
       return withoutVolumeOwners(request, sharers, {
         project,
         places: [...places],
         silent: [...silent],
+        withTrash: [...withTrash],
         mayBeStale,
       })
     }),
@@ -43,7 +45,7 @@ export function addAccountRoutes(routes: Routes, context: ProjectsContext): void
     method: 'DELETE',
     url: '/api/v1/projects/:name/data/:id',
     permission: 'project:write',
-    summary: 'Delete one place with replaced data, for good.',
+    summary: 'Put one place with old data into the trash, or delete one entry of the trash for good.',
     responses: {
       200: { description: 'The place that was deleted', json: DataPlaceEntry },
       400: 'The name is wrong',
@@ -54,6 +56,38 @@ export function addAccountRoutes(routes: Routes, context: ProjectsContext): void
       const [project, id] = [projectName(request), String(fieldsOf(request.params).id)]
       await refresh(context, leaderCall(reply))
       return (await operations()).deletePlaceOf(context, project, id, clientSignal(reply))
+    }),
+  })
+  routes.add({
+    method: ['POST'],
+    url: '/api/v1/projects/:name/data/:id/recover',
+    permission: 'project:write',
+    summary: 'Bring one entry back from the trash, without overwriting anything.',
+    responses: {
+      200: { description: 'Where the data are now', json: RecoveredEntry },
+      400: 'The name is wrong',
+      404: 'The trash has no such entry',
+      422: 'The entry stays in the trash; the text says why',
+    },
+    answer: answering(async (request, reply): Promise<RecoveredEntry> => {
+      const [project, id] = [projectName(request), String(fieldsOf(request.params).id)]
+      await refresh(context, leaderCall(reply))
+      return (await operations()).recoverEntryOf(context, project, id, clientSignal(reply))
+    }),
+  })
+  routes.add({
+    method: 'GET',
+    url: '/api/v1/trash',
+    permission: 'project:read',
+    resource: 'demanded',
+    summary: 'The projects that have data in the trash of a host, also after their removal.',
+    responses: { 200: { description: 'OK', json: TrashProjects } },
+    answer: answering(async (request, reply): Promise<TrashProjects> => {
+      const caller = knownCaller(request)
+      const { projects, silent } = await context.accounts.projectsInTrash(clientSignal(reply))
+      const mayRead = (name: string): boolean =>
+        ownersOf(context.store, name).every((owner) => caller.may('project:read', owner))
+      return { projects: projects.filter(mayRead), silent }
     }),
   })
 }

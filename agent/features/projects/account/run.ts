@@ -5,37 +5,62 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import { STALE_NOTE } from '../../../cli/table.ts'
-import { CHANGE_TIMEOUT_MS, call, pathOf, refusalOf } from '../cli/calls.ts'
-import type { DataAccount } from './answers.ts'
+import { CHANGE_TIMEOUT_MS, call, hostRefusalOf, pathOf, refusalOf } from '../cli/calls.ts'
+import type { DataAccount, TrashProjects } from './answers.ts'
 import { accountLines, isDisposable, placeSection } from './lines.ts'
+import { fateLines, trashedLines, trashOf } from './trash-lines.ts'
+import { DELETE_MS, eraseEntries, recoverEntries } from './trash-run.ts'
 
 export interface DataOptions extends ClientOptions {
   readonly yes?: boolean
   readonly delete?: string
+  readonly recover?: readonly string[]
 }
 
-const DELETE_MS = 31 * 60_000
-
 /** Returns the account of a project; null if the agent is too old to have one. @throws CliError */
-export async function fetchAccount(api: ApiClient, name: string): Promise<DataAccount | null> {
-  const response = await api.send(pathOf(name, 'data'), { timeoutMs: CHANGE_TIMEOUT_MS })
+export async function fetchAccount(
+  api: ApiClient,
+  name: string,
+  hasSizes = true,
+): Promise<DataAccount | null> {
+  const query = { sizes: !hasSizes && 'false' }
+  const response = await api.send(pathOf(name, 'data'), { query, timeoutMs: CHANGE_TIMEOUT_MS })
   if (response.status === 404) return null
   if (response.status !== 200) throw refusalOf(api, response)
   return api.parse(response.body) as DataAccount
 }
 
+/** Returns the account after a deletion; null if no host has a trash, or if the agent does not tell. Never rejects. */
+export async function fetchAccountAfter(api: ApiClient, before: DataAccount): Promise<DataAccount | null> {
+  return before.withTrash?.length ? fetchAccount(api, before.project, false).catch(() => null) : null
+}
+
 /** `projects data`. */
-export async function runData(io: CliIo, name: string, options: DataOptions): Promise<void> {
+export async function runData(io: CliIo, name: string | undefined, options: DataOptions): Promise<void> {
+  if (name === undefined) return emptyAllTrash(io, options)
   const api = await connect(options, io)
-  const account = await fetchAccount(api, name)
+  const account = await fetchAccount(api, name, options.recover === undefined)
   if (account === null)
     throw new CliError(
       'CLI_FAILED',
       `the agent at ${api.address} is too old for this command; upgrade and restart it`,
     )
   if (account.mayBeStale) io.note([STALE_NOTE])
+  if (options.recover !== undefined) return recoverEntries(io, api, account, options.recover, options)
   if (options.delete === undefined)
     return options.json === true ? io.writeJson(account) : io.print(accountLines(account))
+  const entries = trashOf(account).filter(({ id }) => options.delete === 'trash' || options.delete === id)
+  if (options.delete === 'trash' || entries.length > 0) {
+    const silent = options.delete === 'trash' ? account.silent : []
+    const deleted = await eraseEntries(
+      io,
+      api,
+      { word: name, doomed: [{ project: name, entries }], silent },
+      options,
+    )
+    const places = account.places.filter((each) => !deleted.includes(each))
+    return options.json === true ? io.writeJson({ ...account, places, deleted }) : undefined
+  }
   const chosen =
     options.delete === 'replaced' ? account.places.filter(isDisposable) : [namedIn(account, options.delete)]
   const kept =
@@ -45,7 +70,8 @@ export async function runData(io: CliIo, name: string, options: DataOptions): Pr
   const keptLines = placeSection('Keeps', kept, ({ keptBecause }) => keptBecause)
   if (chosen.length > 0 && options.yes !== true) {
     const lines = [
-      `This deletes old data of ${name} for good.`,
+      `This deletes old data of ${name}.`,
+      ...fateLines(account, chosen),
       ...placeSection('Deletes', chosen),
       ...keptLines,
     ]
@@ -55,10 +81,30 @@ export async function runData(io: CliIo, name: string, options: DataOptions): Pr
     await call(api, pathOf(name, `data/${id}`), { method: 'DELETE', timeoutMs: DELETE_MS })
     if (options.json !== true) io.print(`Deleted ${accountPlaceText(place)} on ${node}.`)
   }
-  const places = account.places.filter((each) => !chosen.includes(each))
+  const after = chosen.length > 0 ? await fetchAccountAfter(api, account) : null
+  const fresh = trashOf(after ?? account).filter(({ id }) => !account.places.some((each) => each.id === id))
+  const places = [...account.places.filter((each) => !chosen.includes(each)), ...fresh]
+  if (after !== null && options.json !== true) io.print(trashedLines(account, after))
   if (options.json === true) io.writeJson({ ...account, places, deleted: chosen })
   else if (chosen.length === 0) io.print([`${name} has no replaced data that may be deleted.`, ...keptLines])
   else if (options.yes === true) io.print(keptLines)
+}
+
+/** `projects data --delete trash`, for all projects that the caller may read. */
+async function emptyAllTrash(io: CliIo, options: DataOptions): Promise<void> {
+  if (options.delete !== 'trash')
+    throw new CliError('CLI_USAGE', 'the name of the project is missing', {
+      remedy: 'add it; only --delete trash works for all projects',
+    })
+  const api = await connect(options, io)
+  const response = await api.send('/api/v1/trash', { timeoutMs: CHANGE_TIMEOUT_MS })
+  if (response.status !== 200) throw hostRefusalOf(api, response)
+  const { projects, silent } = api.parse(response.body) as TrashProjects
+  const doomed = []
+  for (const project of projects)
+    doomed.push({ project, entries: trashOf((await fetchAccount(api, project)) ?? { places: [] }) })
+  const deleted = await eraseEntries(io, api, { word: 'all projects', doomed, silent }, options)
+  if (options.json === true) io.writeJson({ deleted, silent })
 }
 
 function namedIn({ project, places, silent }: DataAccount, id: string): AccountEntry {

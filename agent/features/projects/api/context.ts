@@ -44,7 +44,7 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   /** Looks at the middlewares that a project can use; undefined if this node serves no routes. */
   surveyLogins(project: string, signal: AbortSignal): Promise<LoginSurvey | undefined>
   readonly pools: Pick<ClusterPools, 'inquire' | 'sight' | 'statusOf' | 'copyAgeOn' | 'deleteSnapshot'>
-  readonly accounts: Pick<AccountHosts, 'inventories' | 'stored' | 'folderStates' | 'refusal' | 'delete'>
+  readonly accounts: Pick<AccountHosts, keyof AccountHosts>
   readonly backups: BackupOperations
   readonly releases: ReleaseHosts
   /** The setting `projects.image_check`. */

@@ -97,6 +97,7 @@ async function unusedData(
     unsent: `writes of "${project}" that it had not sent before a takeover`,
     replaced: `older data of "${project}" that were set aside`,
     unused: `what "${project}" has used in place of excluded data`,
+    trash: `deleted data of "${project}" in its trash`,
   }
   return Object.entries(titles).flatMap(([state, title]): Belonging | [] => {
     const same = own.filter((each) => each.state === state)
@@ -111,6 +112,7 @@ async function unusedData(
       isRemoved &&
         state !== 'replaced' &&
         state !== 'unused' &&
+        state !== 'trash' &&
         `to move them, first deploy it again, with its folder in place of FOLDER: \`sudo constellation deploy FOLDER --name ${project}\``,
       paths.length > 0 && archiveStep(node, `${project}-${state}`, paths),
       `see their sizes, and whether newer data exist: \`sudo constellation projects data ${project}\``,

@@ -6,8 +6,9 @@ import type { CliIo } from '../../../cli/io.ts'
 import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
 import { placeSection, silentLines } from '../account/lines.ts'
-import { fetchAccount } from '../account/run.ts'
+import { fetchAccount, fetchAccountAfter } from '../account/run.ts'
 import { separationLines } from '../account/separation.ts'
+import { fateLines, trashedLines } from '../account/trash-lines.ts'
 import type { MoveRequest, ProjectDetail, ProjectRollbackRequest, ScaleRequest } from '../api/answers.ts'
 import { unreadableWarning } from '../api/backups/unreadable.ts'
 import type { DataRestoreRequest } from '../api/standby-answers.ts'
@@ -161,7 +162,7 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
           ...placeSection('Deletes', doomed),
           ...placeSection(
             'Spares',
-            account.places.filter((each) => !doomed.includes(each)),
+            account.places.filter((each) => !doomed.includes(each) && each.state !== 'trash'),
             (each) => each.sparedBecause,
           ),
           ...silentLines(account.silent),
@@ -170,7 +171,11 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const unreadable = unreadableWarning(detail.backups?.tasks ?? [])
   const backups = `Its backups stay${unreadable ? `, but ${unreadable}` : ''}.`
   const warning = account
-    ? `This deletes these data of ${name} for good, and the snapshots in its pools. ${backups}`
+    ? [
+        `This deletes these data of ${name}, and the snapshots in its pools.`,
+        ...fateLines(account, doomed ?? []),
+        backups,
+      ].join(' ')
     : `This deletes the data of ${name} for good, also its snapshots, its standby copy, unsent writes, and older copies that moves, conversions, restores and removed services have left on its hosts. ${backups}`
   const lines =
     data.length + included.length === 0
@@ -187,6 +192,17 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const project = await call<ProjectDetail>(api, pathOf(name), { method: 'DELETE', query })
   if (options.json !== true && (!volumes || options.yes === true)) io.print(lines)
   await watchChange(io, api, project, goalAfter(project), options)
+  const after =
+    account && options.detach !== true && options.json !== true && (await fetchAccountAfter(api, account))
+  if (!account || !after) return
+  const left = after.places.filter(
+    ({ id, node }) => doomed?.some((each) => each.id === id) && !after.silent.includes(node),
+  )
+  // While the removal goes on, a place that is still there may yet go.
+  io.print([
+    ...(io.exitCode ? [] : placeSection('Stays', left, (each) => each.sparedBecause)),
+    ...trashedLines(account, after),
+  ])
 }
 
 /** Warns of the paths of the host that go with a pool. @throws ProjectError for an external volume, as the agent would after the question */

@@ -255,7 +255,7 @@ function removeCommand(io: CliIo): Command {
     'shop',
     'shop --volumes',
   )
-    .option('--volumes', 'also delete its own volumes, folders and pools on all hosts, for good')
+    .option('--volumes', 'also put its own volumes, folders and pools on all hosts into the trash')
     .option(...YES_OPTION)
     .action(async (name: string, options: ProjectRemoveOptions) =>
       (await changes()).runRemove(io, name, options),

@@ -16,6 +16,7 @@ import type { Standbys } from '../../../../providers/projects/data/standby/stand
 import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { Storage } from '../../../../providers/projects/data/storage.ts'
 import type { HostSurvey } from '../../../../providers/projects/data/survey.ts'
+import { TrashAges } from '../../../../providers/projects/data/trash/ages.ts'
 import { hasPools } from '../../../../providers/projects/model/pooled.ts'
 import type { LocalWritesState } from '../../../../providers/projects/model/standby.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
@@ -33,6 +34,7 @@ import { ACCOUNT_REPORT, type AccountQuestion } from '../account/hosts.ts'
 import { standInFindings, takenNameFindings } from '../findings/taken-names.ts'
 import { DEFAULT_DATA_DIR, type ProjectsOptions } from '../settings.ts'
 import { onDemand } from './on-demand.ts'
+import { expireTrash } from './own-trash.ts'
 import { POOLS_REPORT, type PoolQuestion } from './pools.ts'
 
 const ownPoolsModule = onFirstUse<typeof import('./own-pools.ts')>(import.meta, './own-pools.ts')
@@ -108,7 +110,11 @@ export function setUpOwnData(
   }
   const takenNames = { byFolders: new Map(), byPool: new Map() }
   host.findings.add({ find: () => takenNameFindings(node, store.projects.values.values(), takenNames) })
+  const ages = new TrashAges(join(host.config().dataDir, 'trash.json'), { clock: host.clock, log })
+  const projectOf = (record: string): string =>
+    store.projects.values.get(record)?.partOf ?? store.formerGroups.values.get(record)?.project ?? record
   const own: DataHost = {
+    trash: { helper: names, ages, projectOf },
     ...{ names, mayName, takenNames },
     moveHelpers,
     node,
@@ -133,6 +139,7 @@ export function setUpOwnData(
       }),
   })
   const standbys = () => pools().standbys
+  expireTrash(host, ages, own, () => pools().host)
   offerConfirmer(host, () => pools().confirmers)
   const survey = async (question: SurveyQuestion, signal: AbortSignal): Promise<HostSurvey> =>
     pools().withPools(await surveyHost(own, question, signal), question.name, signal)

@@ -3,7 +3,8 @@ import { syncDisks } from '../../data/file-systems.ts'
 import { arrivedMark, RESTORE_MARKS, RESTORE_STATES, type RestoreMark } from '../../data/marks.ts'
 import { discardStaged } from '../../data/names/arrival.ts'
 import { rename } from '../../data/names/renaming.ts'
-import { deletePlace, homeOf } from '../../data/settle.ts'
+import { homeOf } from '../../data/settle.ts'
+import { deleteScratch } from '../../data/trash/places.ts'
 import type { Project } from '../../model/project.ts'
 import { recordOn, versionOf } from '../../model/record.ts'
 import type { BackupHost } from '../backup-host.ts'
@@ -71,7 +72,7 @@ export class PendingRestores {
     await host.restic.sweep(signal)
     for (const swap of mark.swaps) await host.restic.discardSwap(swap, signal)
     await discardStaged(host, mark.renames ?? [], signal)
-    for (const place of mark.created) await deletePlace(host, mark.project, place, signal)
+    for (const place of mark.created) await deleteScratch(host, mark.project, place, signal)
     await this.#erase(mark, signal)
   }
 

@@ -1,10 +1,10 @@
-import { posix } from 'node:path'
 import { ProjectError } from '../../model/errors.ts'
 import { recordOn } from '../../model/record.ts'
-import { deletePlace } from '../settle.ts'
 import { poolsOf } from '../standby/found-pools.ts'
 import type { PoolHost } from '../standby/project-pool.ts'
 import type { Standbys } from '../standby/standbys.ts'
+import { trashPlace } from '../trash/places.ts'
+import { trashSnapshot } from '../trash/pools.ts'
 import { accountPlaceText, placeId } from './account.ts'
 import { inventoryOf } from './inventory.ts'
 import { accountOf, type Evidence } from './verdicts.ts'
@@ -15,7 +15,7 @@ export interface DeletionOrder extends Omit<Evidence, 'record'> {
 }
 
 /**
- * Deletes a place that is not needed. It first takes this host's inventory again, and judges that against the present record.
+ * Puts a place that is not needed into the trash. It first takes this host's inventory again, and judges that against the present record.
  * @throws ProjectError `PRJ_REFUSED`; PoolError, DockerError
  */
 export async function deleteReplaced(
@@ -40,9 +40,9 @@ export async function deleteReplaced(
       new ProjectError('PRJ_REFUSED', `${accountPlaceText(place)} stays, since ${why}`)
     if (keptBecause !== null) throw stays(keptBecause)
     if ('pool' in place) return place
-    if ('path' in place && own.places.some((each) => each.isOutside && placeId(node, each.place) === id))
-      await storage.deletePath(posix.dirname(place.path), posix.basename(place.path), signal)
-    else await deletePlace(host, name, place, signal)
+    const { keys = [] } = own.places.find((each) => placeId(node, each.place) === id) ?? {}
+    const obstacle = await trashPlace(host, name, { place, keys, wasLive: false }, signal)
+    if (obstacle !== null) throw stays(obstacle)
     if (await storage.has(place, signal)) throw stays('something has begun to use it')
     return place
   })
@@ -54,7 +54,7 @@ export async function deleteReplaced(
       await standbys.deleteSnapshot(name, snapshot, signal)
     else
       await pool?.alone(signal, () =>
-        snapshot === undefined ? pool.delete(signal) : pool.deleteSnapshots([snapshot], signal),
+        snapshot === undefined ? pool.delete(signal) : trashSnapshot(pool, snapshot, signal),
       )
   }
   host.log.info({ project: name, place }, 'replaced data were deleted on request')

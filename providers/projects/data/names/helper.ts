@@ -8,7 +8,10 @@ import type { EditOrder, EditResult, FolderQuestion, FolderState } from '../../.
 import { BackupHelpers } from '../../../restic/helpers.ts'
 import type { BackupHelperTasks } from '../../../restic/main.ts'
 
-type NameTask = Extract<keyof BackupHelperTasks, `${string}Names`> | 'discardSwap' | 'listStored'
+type NameTask =
+  | Extract<keyof BackupHelperTasks, `${string}Names` | `${string}Trash`>
+  | 'discardSwap'
+  | 'listStored'
 
 /** Lists, edits, renames, links and mounts files of the host as root, each time in a one-off container. `restic/helper/names.ts` has the tasks. */
 export class NameHelper {

@@ -254,7 +254,9 @@ export class PoolKeeper {
     if (this.#isHolder) return this.#hold(project, signal)
     await pool.retire(project, signal)
     const isNeeded =
-      replicasOf(project).includes(pool.host.node) || pool.unsent.length > 0 || this.#project.move !== null
+      replicasOf(project).includes(pool.host.node) ||
+      pool.unsent.length + pool.trashed.length > 0 ||
+      this.#project.move !== null
     if (!isNeeded && this.#with.hasCurrentStandby(project)) await pool.delete(signal)
   }
 

@@ -18,6 +18,7 @@ import type { DataHost } from '../data-host.ts'
 import { hidePool } from '../names/hiding.ts'
 import { noData } from '../presence.ts'
 import { POOL_LABEL } from '../storage.ts'
+import { isTrashedSnapshot, trashPool } from '../trash/pools.ts'
 import { type HostMoment, SyncState } from './sync-state.ts'
 
 /** Within this time a round notices what somebody else has done to the pool. */
@@ -45,6 +46,8 @@ export class ProjectPool {
   /** The epochs that have a writable subvolume. */
   live: readonly number[] = []
   snapshots: readonly PoolSnapshot[] = []
+  /** The names of the snapshots that are in the trash. */
+  trashed: readonly string[] = []
   space: PoolSpace | null = null
   pauseMs: number | null = null
   /** The snapshots and parents of the streams that are being sent. btrfs refuses to delete them. */
@@ -228,21 +231,30 @@ export class ProjectPool {
       )
   }
 
+  /** Deletes snapshots for good, which only the thinning of the history may do. */
   async deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void> {
     if (names.length === 0) return
     await this.files.deleteSnapshots(names, signal)
     await this.#read(signal)
   }
 
-  /** Deletes the pool with all its data, and the volumes that are bound to it. */
-  async delete(signal: AbortSignal): Promise<void> {
+  async renameSnapshot(name: string, to: string, signal: AbortSignal): Promise<void> {
+    await this.files.renameSnapshot(name, to, signal)
+    await this.#read(signal)
+  }
+
+  /**
+   * Puts the pool into the trash, and deletes the volumes that are bound to it.
+   * @param wasLive it has the current data of a project that is being removed
+   */
+  async delete(signal: AbortSignal, wasLive = false): Promise<void> {
     const { storage, pools, log } = this.host
     if (!this.exists) return
     await this.requireNoWriter(signal)
-    await requireUnused(this.host, this.#project, [{ path: this.files.path }], 'take-away', signal)
+    await requireUnused(this.host, this.record, [{ path: this.files.path }], 'take-away', signal)
     await this.hideNames(signal)
     // Otherwise one of these names could get the data of a move between the list and the deletion.
-    await this.host.marks.alone(this.#project, async () => {
+    await this.host.marks.alone(this.record, async () => {
       const filters = { label: [`${POOL_LABEL}=${this.name}`] }
       const { Volumes } = await storage.call(signal, (docker, abortSignal) =>
         docker.listVolumes({ filters, abortSignal }),
@@ -250,7 +262,9 @@ export class ProjectPool {
       for (const { Name } of Volumes ?? []) await storage.deleteVolume(Name, signal)
     })
     await this.sync.delete()
-    await pools.delete(this.name, signal)
+    // Such a pool has at most an unfinished copy of data that are still in their volumes or in a backup.
+    const isScratch = this.newestEpoch === 0 && this.snapshots.length + this.trashed.length === 0
+    await (isScratch ? pools.delete(this.name, signal) : trashPool(this, wasLive, signal))
     log.info({ pool: this.name }, 'a pool was deleted')
     await this.#read(signal)
   }
@@ -259,13 +273,14 @@ export class ProjectPool {
   async hideNames(signal: AbortSignal): Promise<void> {
     const { marks, names } = this.host
     if (names === undefined) return
-    await marks.alone(this.#project, async () => {
-      const { shown } = await marks.read(this.#project, signal)
+    await marks.alone(this.record, async () => {
+      const { shown } = await marks.read(this.record, signal)
       if (shown?.pool === this.name) await hidePool(this.host, shown, signal)
     })
   }
 
-  get #project(): string {
+  /** The name of the project or group to which the pool belongs. */
+  get record(): string {
     return this.name.split('.')[0] ?? ''
   }
 
@@ -310,6 +325,7 @@ export class ProjectPool {
     this.exists = contents !== null
     this.live = contents?.live ?? []
     this.snapshots = snapshotsIn(contents?.snapshots ?? [])
+    this.trashed = (contents?.snapshots ?? []).filter(isTrashedSnapshot)
     this.#knownUntilMs = this.host.now().uptimeMs + CONTENTS_KEPT_MS
     if (contents === null) this.space = null
   }

@@ -16,6 +16,7 @@ import type { MoveSteps } from '../move/steps.ts'
 import { Wire } from '../move/wire.ts'
 import type { DataLocations } from '../places.ts'
 import { isListed } from '../removal.ts'
+import { trashSnapshot } from '../trash/pools.ts'
 import type { PoolMoveAttempt } from './attempt.ts'
 import { poolsOf } from './found-pools.ts'
 import { HolderSockets, type HostDialer } from './holder-sockets.ts'
@@ -167,7 +168,8 @@ export class Standbys {
     for (const pool of await poolsOf(this.#host, name, signal)) {
       if (!isListed(project, node, { pool: pool.name })) continue
       const [user] = await usersOf(this.#host, name, [{ path: pool.files.path }], signal)
-      if (user === undefined) await pool.alone(signal, () => pool.delete(signal))
+      const wasLive = pool.name === project.standby?.pool && dataHolderOf(project) === node
+      if (user === undefined) await pool.alone(signal, () => pool.delete(signal, wasLive))
       else log.warn({ project: name }, `the pool "${pool.name}" stays, since ${userText(user)} uses it`)
     }
   }
@@ -181,7 +183,7 @@ export class Standbys {
       await this.#dropping.run(() => this.#drop(name, pool, epoch, signal))
   }
 
-  /** Deletes a snapshot for a user. @throws ProjectError `PRJ_REFUSED` if the snapshot is in use; PoolError */
+  /** Puts a snapshot into the trash for a user. @throws ProjectError `PRJ_REFUSED` if the snapshot is in use; PoolError */
   async deleteSnapshot(name: string, snapshot: string, signal: AbortSignal, isDryRun = false): Promise<void> {
     const keeper = this.keepers.get(name)
     await keeper?.pool.alone(signal, async () => {
@@ -196,7 +198,7 @@ export class Standbys {
         'take-away',
         signal,
       )
-      if (!isDryRun) await pool.deleteSnapshots([snapshot], signal)
+      if (!isDryRun) await trashSnapshot(pool, snapshot, signal)
     })
     this.#with.onChange()
   }

@@ -6,6 +6,8 @@ import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { confirmOnTerminal } from '../../../../cli/setup/dialogue.ts'
 import { localTime, renderTable } from '../../../../cli/table.ts'
+import { fetchAccount, fetchAccountAfter } from '../../account/run.ts'
+import { fateLines, trashedLines } from '../../account/trash-lines.ts'
 import type { ProjectDetail } from '../../api/answers.ts'
 import type { PoolSnapshotList } from '../../api/standby-answers.ts'
 import { call, pathOf } from '../calls.ts'
@@ -34,19 +36,24 @@ export async function runSnapshots(io: CliIo, address: string, options: PoolSnap
       'CLI_USAGE',
       `${JSON.stringify(id)} is not the id of a snapshot; \`constellation projects snapshots ${name}\` lists them`,
     )
+  const api = await connect(options, io)
+  const account = await fetchAccount(api, address.replace(/\/.*/s, ''), false)
+  const copies = account?.places.filter(({ place }) => 'pool' in place && place.snapshot === id) ?? []
   if (snapshot.kind === 'unsent')
     await confirmOnTerminal(io, address, options, [
-      `${id} has writes that no other host has received. They are deleted for good.`,
+      `${id} has writes that no other host has received.`,
+      ...(account && copies.length > 0 ? fateLines(account, copies) : ['They may be deleted for good.']),
     ])
-  const rest = await call<PoolSnapshotList>(await connect(options, io), pathOf(name, `snapshots/${id}`), {
+  const rest = await call<PoolSnapshotList>(api, pathOf(name, `snapshots/${id}`), {
     method: 'DELETE',
   })
-  if (options.json === true) io.writeJson(rest)
-  else
-    io.print([
-      `Deleted ${id}.`,
-      ...rest.silent.map((node) => `${node} did not answer, and may still have it.`),
-    ])
+  if (options.json === true) return io.writeJson(rest)
+  const after = account && (await fetchAccountAfter(api, account))
+  io.print([
+    `Deleted ${id}.`,
+    ...rest.silent.map((node) => `${node} did not answer, and may still have it.`),
+    ...(account && after ? trashedLines(account, after) : []),
+  ])
 }
 
 /** `projects restore`, for a snapshot. */

@@ -33,7 +33,7 @@ export function snapshotsCommand(io: CliIo): Command {
   )
     .option(
       '--delete <id>',
-      'delete this snapshot for good; on a terminal, it asks before it deletes unsent writes',
+      'put this snapshot into the trash; on a terminal, it asks before it deletes unsent writes',
       nonEmpty,
     )
     .option(...YES_OPTION)

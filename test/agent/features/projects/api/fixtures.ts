@@ -181,6 +181,7 @@ export function projectsOver(client: ConsensusClient) {
       folderStates: (_node, folders) => Promise.all(folders.map((each) => folderState(each))),
       refusal: async (node, question) => world.refusal(node, question),
       delete: async (_entry, { id }) => void world.deleted.push(id),
+      projectsInTrash: async () => ({ projects: [], silent: [] }),
     },
     pools: {
       inquire: async () => ({

@@ -1,0 +1,104 @@
+/*
+ * The trash of a host. Users' data are never deleted at once: they are renamed into the trash, and erased seven days later. ADR 83
+ * explains the design.
+ *
+ * - This file has the entries. Each has a note on the disk, so it needs no record, and belongs to the name of its project.
+ * - `places.ts` puts volumes and folders in, and `pools.ts` pools and their snapshots. No other code deletes users' data, and
+ *   `scripts/lint/deletions.ts` lists what deletes anything else.
+ * - `recovery.ts` brings an entry back, `erasure.ts` deletes it for good, and `ages.ts` says when.
+ * - `listing.ts` describes the entries for the account of a project.
+ *
+ * Nothing in the trash has a name that a survey, a mark or Docker knows, so no deploy adopts it and no prune deletes it.
+ */
+
+import { randomBytes } from 'node:crypto'
+import { posix } from 'node:path'
+import { TRASH_FOLDER, type TrashNote } from '../../../restic/trash-note.ts'
+import { ProjectError } from '../../model/errors.ts'
+import type { AccountPlace } from '../account/account.ts'
+import type { DataHost } from '../data-host.ts'
+import type { UsedMark } from '../marks.ts'
+import type { NameHelper } from '../names/helper.ts'
+import type { TrashAges } from './ages.ts'
+
+/** What a host needs to have a trash. */
+export interface HostTrash {
+  readonly helper: () => NameHelper
+  readonly ages: TrashAges
+  /** Returns the project to which a record belongs or has belonged. */
+  readonly projectOf: (record: string) => string
+}
+
+/** A volume, folder, pool or snapshot in the trash, as its note describes it. */
+export interface TrashEntry extends TrashNote {
+  /** The name of the record: that of the project, or of one of its groups. */
+  readonly group: string
+  /** When it was deleted, for people. ISO 8601. */
+  readonly at: string
+  readonly from: AccountPlace
+  /** The keys of the data items that it holds. */
+  readonly keys: readonly string[]
+  /** It had the current data when the project was removed. */
+  readonly wasLive: boolean
+  /** What the marks said about such data. */
+  readonly used?: UsedMark
+  /** Those of a volume. */
+  readonly labels?: Readonly<Record<string, string>>
+}
+
+/** What the trash has. */
+export interface TrashContents {
+  readonly entries: readonly TrashEntry[]
+  /** The entries of which a crash has left a note, and perhaps a part of the files that were being erased. */
+  readonly remains: readonly TrashEntry[]
+  /** As in `TrashListing`. */
+  readonly groups: readonly string[]
+}
+
+/** Why a host keeps what it was asked to delete, if `trashOn` returns null. */
+export const NO_TRASH = 'its host has no trash, which needs Docker and an agent outside of a container'
+
+/** Returns the trash of a host; null if the host cannot rename data. @throws DockerError */
+export async function trashOn({ trash }: DataHost, signal: AbortSignal): Promise<HostTrash | null> {
+  return trash !== undefined && (await trash.helper().isAvailable(signal)) ? trash : null
+}
+
+/** As `trashOn`. @throws ProjectError `PRJ_REFUSED` in place of null */
+export async function requireTrash(host: DataHost, signal: AbortSignal): Promise<HostTrash> {
+  const trash = await trashOn(host, signal)
+  if (trash === null) throw new ProjectError('PRJ_REFUSED', `that stays on ${host.node}, since ${NO_TRASH}`)
+  return trash
+}
+
+/** Returns the note for data that are about to go to the trash, and begins to count its age. */
+export async function beginEntry(
+  { ages, projectOf }: HostTrash,
+  fields: Omit<TrashEntry, 'id' | 'project' | 'path' | 'at'>,
+): Promise<Omit<TrashEntry, 'path'>> {
+  const id = randomBytes(5).toString('hex')
+  await ages.add([id])
+  return { id, project: projectOf(fields.group), at: new Date().toISOString(), ...fields }
+}
+
+/** Reads the trash of a project, or with null that of all. An unused trash costs no container. @throws DockerError, ResticError */
+export async function readTrash(
+  host: DataHost,
+  project: string | null,
+  signal: AbortSignal,
+): Promise<TrashContents> {
+  const dataDir = host.dataDir()
+  const trash = await trashOn(host, signal)
+  const folder = posix.join(dataDir, TRASH_FOLDER, project ?? '')
+  if (trash === null || !(await host.storage.has({ path: folder }, signal)))
+    return { entries: [], remains: [], groups: [] }
+  const { notes, groups } = await trash.helper().run('listTrash', [dataDir, project], signal)
+  await trash.ages.add(notes.map(({ note }) => note.id))
+  const where = (isThere: boolean): TrashEntry[] =>
+    notes.flatMap((each) => (each.isThere === isThere ? (each.note as TrashEntry) : []))
+  return { entries: where(true), remains: where(false), groups }
+}
+
+/** Runs `work` while nothing else recovers or erases an entry. */
+export function aloneWith<T>({ marks }: DataHost, id: string, work: () => Promise<T>): Promise<T> {
+  return marks.alone(`${TRASH_FOLDER}/${id}`, work)
+}

@@ -1,0 +1,49 @@
+/*
+ * Puts pools and their snapshots into the trash. The helper of pools renames them, since a snapshot cannot leave its folder, and a pool
+ * must be unmounted first. Call these functions within `ProjectPool.alone`. They throw ProjectError, PoolError, ResticError or DockerError.
+ */
+
+import { posix } from 'node:path'
+import { trashedPoolFolder } from '../../../pools/protocol.ts'
+import type { ProjectPool } from '../standby/project-pool.ts'
+import { beginEntry, requireTrash, type TrashEntry } from './entries.ts'
+
+/** No release takes this for the name of a snapshot, so nothing thins, sends or restores it. The digit sorts it before all others. */
+const TRASHED_SNAPSHOT = /^0-trash\.[0-9a-f]+\.(.+)$/
+
+/** Tells whether a name in a pool's folder of snapshots is that of an entry of the trash. */
+export function isTrashedSnapshot(name: string): boolean {
+  return TRASHED_SNAPSHOT.test(name)
+}
+
+/** Renames a snapshot into the trash. Its files can still be read there. */
+export async function trashSnapshot(pool: ProjectPool, snapshot: string, signal: AbortSignal): Promise<void> {
+  if (pool.find(snapshot) === undefined) return
+  const pathOf = (id: string): string => posix.join(pool.files.path, 'snapshots', `0-trash.${id}.${snapshot}`)
+  const { path } = await noteOf(pool, { from: { pool: pool.name, snapshot }, wasLive: false }, pathOf, signal)
+  await pool.renameSnapshot(snapshot, posix.basename(path), signal)
+}
+
+/** Renames a pool that nothing uses into the trash. Its snapshots that are in the trash become a part of it again. */
+export async function trashPool(pool: ProjectPool, wasLive: boolean, signal: AbortSignal): Promise<void> {
+  const pathOf = (id: string): string => posix.resolve(pool.files.path, '../..', trashedPoolFolder(id))
+  const { id } = await noteOf(pool, { from: { pool: pool.name }, wasLive }, pathOf, signal)
+  for (const name of pool.trashed) {
+    const former = TRASHED_SNAPSHOT.exec(name)?.[1] ?? ''
+    if (pool.find(former) === undefined) await pool.renameSnapshot(name, former, signal)
+  }
+  await pool.host.pools.moveToTrash(pool.name, id, signal)
+}
+
+async function noteOf(
+  { host, record }: ProjectPool,
+  fields: Pick<TrashEntry, 'from' | 'wasLive'>,
+  pathOf: (id: string) => string,
+  signal: AbortSignal,
+): Promise<TrashEntry> {
+  const trash = await requireTrash(host, signal)
+  const begun = await beginEntry(trash, { group: record, keys: ['pool'], ...fields })
+  const entry = { ...begun, path: pathOf(begun.id) }
+  await trash.helper().run('noteInTrash', [host.dataDir(), entry], signal)
+  return entry
+}
