@@ -2,6 +2,7 @@
 
 import { encodeError } from './errors.ts'
 import { compareFiles, editFiles } from './helper/edits.ts'
+import { findImmovablePaths } from './helper/immovable.ts'
 import { listStored } from './helper/listing.ts'
 import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './helper/names.ts'
 import { lookAt, putInPlace } from './helper/place-files.ts'
@@ -22,6 +23,7 @@ const TASKS = {
   ...{ noteInTrash, noteGroupInTrash, moveToTrash, listTrash, takeFromTrash, eraseInTrash, forgetInTrash },
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
   ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames },
+  findImmovablePaths,
   ...{ surveyParts, lookAt, putInPlace, listStored, compareFiles, editFiles },
 }
 export type BackupHelperTasks = typeof TASKS

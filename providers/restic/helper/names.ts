@@ -1,6 +1,6 @@
 /* Makes the paths of a Compose file lead to the current data. Each task is on the disk at its end, and may be repeated at any point. */
 
-import { mkdir, readdir, readlink, rename, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, readlink, rename, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { resolveOnHost } from '../../helpers/inside/host-paths.ts'
 import { flush, run } from '../../helpers/inside/programs.ts'
@@ -15,8 +15,9 @@ import {
   type NamePlan,
 } from '../name-changes.ts'
 import { hostPathOf, statIfThere, syncFolder } from './host-files.ts'
+import { immovableAt, requireMovable } from './immovable.ts'
 import { dropPlaceholder, entryAt, isPlaceholder, mountsByKind, resolveName } from './placeholders.ts'
-import { completeSwap, HIDDEN, planSwap, setAside } from './swaps.ts'
+import { completeSwap, deleteStaged, hasData, isUsersEntry, planSwap, setAside } from './swaps.ts'
 
 /** The host itself or its users live in these folders, so they stay even if a project binds one as its data. */
 const NEVER_RENAMED = /^\/((root|home(\/[^/]+)?|opt|srv|mnt|media|var(\/[^/]+)?)?|(etc|usr)(\/.*)?)$/
@@ -30,25 +31,32 @@ export async function planNames(
   const own = hostPathOf(await resolveOnHost(dataDir))
   const plans: (NamePlan | null)[] = []
   for (const path of paths) {
-    const swap = await planSwap(path, id).catch((error) =>
+    const swap = await planSwap(path, id, dataDir).catch((error) =>
       error instanceof ResticError ? null : Promise.reject(error),
     )
     const mustStay = (at: string): boolean =>
       isPlaceholderTarget(at) || isWithin(own, at) || (!isWithin(at, own) && NEVER_RENAMED.test(at))
-    plans.push(
-      swap === null || mustStay(swap.resolved) ? null : { ...swap, hasData: await hasData(swap.resolved) },
-    )
+    const entry = swap === null || mustStay(swap.resolved) ? null : await entryAt(swap.resolved)
+    const isFree = entry !== null && !(await isOfServer(entry, dataDir))
+    plans.push(swap !== null && isFree ? { ...swap, hasData: await hasData(entry) } : null)
   }
   return plans
 }
 
-export async function changeNames(changes: readonly NameChange[]): Promise<void> {
+/** Tells whether a name is on a file server, where other hosts see it too. What an earlier release has put there may be taken back. */
+async function isOfServer(entry: string, dataDir: string): Promise<boolean> {
+  if ((await immovableAt(entry, dataDir))?.kind !== 'file-server') return false
+  return (await statIfThere(entry)) === null || isUsersEntry(entry)
+}
+
+/** Carries out the changes. A name that has become immovable keeps its stale data, and fails a change that brings other data. */
+export async function changeNames(changes: readonly NameChange[], dataDir: string): Promise<void> {
   for (const { resolved, kept, staged, source, link } of changes) {
-    if (staged === undefined) await vacate(await entryAt(resolved), await entryAt(kept), link)
+    if (staged === undefined) await vacate(await entryAt(resolved), await entryAt(kept), link, dataDir)
     else {
-      if (source !== undefined) await fetchBeside(await entryAt(source), await entryAt(staged))
-      await completeSwap({ path: resolved, resolved, staged, kept })
-      if (source !== undefined) await rm(`${await entryAt(source)}.copied`, { recursive: true, force: true })
+      if (source !== undefined) await fetchBeside(await entryAt(source), await entryAt(staged), dataDir)
+      await completeSwap({ path: resolved, resolved, staged, kept }, dataDir)
+      if (source !== undefined) await deleteStaged(`${await entryAt(source)}.copied`)
     }
   }
 }
@@ -99,6 +107,7 @@ export async function unlinkNames(links: readonly NameLink[]): Promise<NameLink[
  * @param links their targets are relative to `pool`
  */
 export async function showNames(links: readonly NameLink[], pool: string): Promise<void> {
+  const [dataDir = pool] = pool.split('/.pools/')
   for (const { name, target } of links) {
     const entry = await resolveName(name)
     await using source = await openEntry(await resolveOnHost(pool), target, false)
@@ -108,7 +117,7 @@ export async function showNames(links: readonly NameLink[], pool: string): Promi
     const isMounted = mountsByKind().ofPools.includes(entry)
     if (isMounted && found?.dev === wanted.dev && found.ino === wanted.ino) continue
     await unmount(entry)
-    if (await hasData(hostPathOf(entry))) continue
+    if ((await hasData(entry)) || (await isOfServer(entry, dataDir))) continue
     if (!mountsByKind().others.includes(entry)) {
       await rm(entry, { recursive: true, force: true })
       await mkdir(dirname(entry), { recursive: true })
@@ -135,19 +144,9 @@ async function unmount(entry: string): Promise<void> {
   while (mountsByKind().ofPools.includes(entry)) await run(['umount', '--no-mtab', '--lazy', entry])
 }
 
-async function hasData(path: string): Promise<boolean> {
-  const entry = await entryAt(path)
-  const stats = await statIfThere(entry)
-  const { ofPools, others } = mountsByKind()
-  if (stats === null || ofPools.includes(entry) || (await isPlaceholder(entry))) return false
-  if (!stats.isDirectory()) return true
-  const isOfDisk = (name: string): boolean =>
-    others.includes(entry) && (name === 'lost+found' || name.startsWith(HIDDEN))
-  return !(await readdir(entry)).every(isOfDisk)
-}
-
-async function vacate(path: string, kept: string, link: string | undefined): Promise<void> {
-  await setAside(path, kept)
+async function vacate(path: string, kept: string, link: string | undefined, dataDir: string): Promise<void> {
+  if ((await immovableAt(path, dataDir)) !== null && (await isUsersEntry(path))) return
+  await setAside(path, kept, dataDir)
   // A mount point stays, and is empty now.
   if (link !== undefined && (await statIfThere(path)) === null) await symlink(link, path)
   await syncFolder(dirname(kept))
@@ -155,10 +154,11 @@ async function vacate(path: string, kept: string, link: string | undefined): Pro
 }
 
 /** The source keeps its name until the copy is whole and on the disk. */
-async function fetchBeside(source: string, staged: string): Promise<void> {
+async function fetchBeside(source: string, staged: string, dataDir: string): Promise<void> {
   if ((await statIfThere(source)) === null) return
+  await requireMovable(source, dataDir)
   await mkdir(dirname(staged), { recursive: true })
-  await rm(staged, { recursive: true, force: true })
+  await deleteStaged(staged)
   await rename(source, staged).catch(async (error) => {
     if (error.code !== 'EXDEV') throw error
     await run(['cp', '--archive', '--no-target-directory', source, staged])

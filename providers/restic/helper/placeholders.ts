@@ -2,22 +2,20 @@
 
 import { readdir, readlink, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { mountRows } from '../../../runtime/mount-table.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
+import { parseMounts } from '../immovable.ts'
 import { isPlaceholderTarget } from '../name-changes.ts'
 import { hostPathOf, resolveMounted, statIfThere } from './host-files.ts'
 
 const LINKS_MAX = 40
-/** The root of a bind mount, as the kernel names it within the file system of a pool. */
-const POOL_ROOT = /\/live-\d+\/(folders|paths)(\/|$)/
 
 /** Returns the mount points that the helper sees: those that show a folder of a pool, and all others. */
 export function mountsByKind(): { readonly ofPools: readonly string[]; readonly others: readonly string[] } {
   const { ofPools = [], others = [] } = Object.groupBy(
-    mountRows(readOrEmpty('/proc/self/mountinfo')),
-    (row) => (POOL_ROOT.test(row[3] ?? '') && row[row.indexOf('-') + 1] === 'btrfs' ? 'ofPools' : 'others'),
+    parseMounts(readOrEmpty('/proc/self/mountinfo')),
+    ({ isOfPool }) => (isOfPool ? 'ofPools' : 'others'),
   )
-  return { ofPools: ofPools.map((row) => row[4] ?? ''), others: others.map((row) => row[4] ?? '') }
+  return { ofPools: ofPools.map(({ point }) => point), others: others.map(({ point }) => point) }
 }
 
 /** Returns where the helper finds a path. It does not follow the last name, which a container may have replaced with a link. */

@@ -6,10 +6,13 @@ import { run } from '../../helpers/inside/programs.ts'
 import { ResticError } from '../errors.ts'
 import type { PathSwap } from '../repository.ts'
 import { createFolder, hostPathOf, resolveMounted, statIfThere, syncFolder } from './host-files.ts'
-import { dropPlaceholder, entryAt, mountsByKind, resolveName } from './placeholders.ts'
+import { immovableAt, requireMovable, requireNoMountInside } from './immovable.ts'
+import { dropPlaceholder, entryAt, isPlaceholder, mountsByKind, resolveName } from './placeholders.ts'
 
 /** Begins the names of the staged and the kept folder within a mount point. */
 export const HIDDEN = '.constellation-'
+/** The folders of a swap that has not ended. */
+const UNDER_WAY = /^\.constellation-(restore-.*|replaced-.*\.partial)$/
 
 /** Creates empty files and folders, so that the engine can mount them. */
 export async function createPaths(paths: readonly { path: string; isFile: boolean }[]): Promise<void> {
@@ -20,29 +23,32 @@ export async function createPaths(paths: readonly { path: string; isFile: boolea
   }
 }
 
-export async function planSwap(given: string, id: string): Promise<PathSwap> {
+/**
+ * Names the staged and the kept place for a path. An empty folder on a file server is filled from within, as a mount point is.
+ * @param dataDir `projects.data_dir`
+ * @throws ResticError if the path has data that must stay
+ */
+export async function planSwap(given: string, id: string, dataDir?: string): Promise<PathSwap> {
   const resolved = await resolveName(given)
   const path = hostPathOf(resolved)
-  const mounted = mountsByKind().others
-  const isFolder = (await statIfThere(resolved))?.isDirectory()
-  const obstacle = mounted.find((point) => (isFolder ? point.startsWith(`${resolved}/`) : point === resolved))
-  if (obstacle !== undefined)
-    throw new ResticError(
-      'RESTIC_FAILED',
-      `"${given}" cannot be replaced while "${hostPathOf(obstacle)}" is mounted; unmount that first`,
-    )
-  const prefix = mounted.includes(resolved) ? join(path, HIDDEN) : `${path}.`
+  const hasFiles = await hasData(resolved)
+  if (hasFiles) await requireMovable(resolved, dataDir)
+  const staysInPlace =
+    mountsByKind().others.includes(resolved) ||
+    (!hasFiles && (await isUsersEntry(resolved)) && (await immovableAt(resolved, dataDir)) !== null)
+  const prefix = staysInPlace ? join(path, HIDDEN) : `${path}.`
   return { path: given, resolved: path, staged: `${prefix}restore-${id}`, kept: `${prefix}replaced-${id}` }
 }
 
-export async function completeSwap(swap: PathSwap): Promise<void> {
+export async function completeSwap(swap: PathSwap, dataDir?: string): Promise<void> {
   const [path, staged, kept] = await Promise.all([
     entryAt(swap.resolved),
     entryAt(swap.staged),
     entryAt(swap.kept),
   ])
   if ((await statIfThere(staged)) !== null) {
-    await setAside(path, kept)
+    await requireNoMountInside(staged)
+    await setAside(path, kept, dataDir)
     await (dirname(staged) === path ? swapContents(path, staged) : rename(staged, path))
   }
   await syncFolder(dirname(staged))
@@ -50,11 +56,30 @@ export async function completeSwap(swap: PathSwap): Promise<void> {
   for (const other of [path, kept]) if (dirname(other) !== dirname(staged)) await syncFolder(dirname(other))
 }
 
-/** Moves what lies at a path of the helper to `kept`. Of a mount point, the entries move, and `kept` appears when all have left. */
-export async function setAside(path: string, kept: string): Promise<void> {
+/** Tells whether a path of the helper has files, other than those of a pool, of a swap, or of an empty disk. */
+export async function hasData(entry: string): Promise<boolean> {
+  if (!(await isUsersEntry(entry))) return false
+  if (!(await statIfThere(entry))?.isDirectory()) return true
+  const isDisk = mountsByKind().others.includes(entry)
+  const isOfDisk = (name: string): boolean => isDisk && (name === 'lost+found' || name.startsWith(HIDDEN))
+  return !(await readdir(entry)).every((name) => isOfDisk(name) || UNDER_WAY.test(name))
+}
+
+/** Tells whether something is at a path of the helper that the agent has not put there. */
+export async function isUsersEntry(entry: string): Promise<boolean> {
+  if ((await statIfThere(entry)) === null || mountsByKind().ofPools.includes(entry)) return false
+  return !(await isPlaceholder(entry))
+}
+
+/**
+ * Moves what lies at a path of the helper to `kept`. Of a mount point, the entries move, and `kept` appears when all have left.
+ * @throws ResticError if the path must stay, since the disk may have changed after the plan
+ */
+export async function setAside(path: string, kept: string, dataDir?: string): Promise<void> {
   const found = await statIfThere(kept)
   if (dirname(kept) === path) {
     if (found !== null) return
+    if (await hasData(path)) await requireMovable(path, dataDir)
     const partial = `${kept}.partial`
     await createFolder(partial)
     await moveEntries(path, partial, (name) => !name.toString().startsWith(HIDDEN))
@@ -66,13 +91,20 @@ export async function setAside(path: string, kept: string): Promise<void> {
   }
   await dropPlaceholder(path)
   if ((await statIfThere(path)) === null) return
+  await requireMovable(path, dataDir)
   // A new volume has an empty folder already. After a crash between two steps, the engine may have created the path again.
   const isFree = found === null || (found.isDirectory() && (await readdir(kept)).length === 0)
   await rename(path, isFree ? kept : `${kept}.${Date.now()}`)
 }
 
 export async function discardSwap({ staged }: PathSwap): Promise<void> {
-  await rm(await entryAt(staged), { recursive: true, force: true })
+  await deleteStaged(await entryAt(staged))
+}
+
+/** Deletes what the agent has staged at a path of the helper. @throws ResticError if something has been mounted into it */
+export async function deleteStaged(entry: string): Promise<void> {
+  await requireNoMountInside(entry)
+  await rm(entry, { recursive: true, force: true })
 }
 
 /** A mount point cannot be renamed, so its entries move. */

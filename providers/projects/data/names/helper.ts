@@ -12,6 +12,7 @@ type NameTask =
   | Extract<keyof BackupHelperTasks, `${string}Names` | `${string}Trash`>
   | 'discardSwap'
   | 'listStored'
+  | 'findImmovablePaths'
 
 /** Lists, edits, renames, links and mounts files of the host as root, each time in a one-off container. `restic/helper/names.ts` has the tasks. */
 export class NameHelper {

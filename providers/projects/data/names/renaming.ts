@@ -84,7 +84,7 @@ async function finish(host: DataHost, project: string, mark: KeptMark, signal: A
   }
   // The mark and the engine's new volumes must be on the disk before any data are renamed.
   await syncDisks(signal)
-  if (changes.length > 0) await helperOf(host).run('changeNames', [changes], signal)
+  if (changes.length > 0) await helperOf(host).run('changeNames', [changes, host.dataDir()], signal)
   for (const { key, name, staged } of swaps) {
     if (staged !== undefined || 'path' in name) continue
     // A volume that a container keeps in existence has no folder any more, so each use of it fails too.
