@@ -18,6 +18,12 @@ import { readOrEmpty } from './read.ts'
 /** The kernel appends this to the source of a bind mount whose file has been replaced. */
 const DELETED = '//deleted'
 
+/** The rows of this process, and those of all mount namespaces. */
+interface MountTables {
+  readonly own: readonly string[][]
+  readonly all: readonly string[][]
+}
+
 interface FileMount {
   /** The path within the container. */
   readonly target: string
@@ -52,6 +58,15 @@ export async function staleMountWarning(path: string): Promise<string | null> {
   return `a container has mounted the single file at ${JSON.stringify(stale.target)}, and still sees an old version; restart it, or mount the folder of ${JSON.stringify(path)} instead`
 }
 
+/** Returns a function that tells whether a container has bound the present file of a path. It reads the mounts of the processes once. */
+export function watchBoundFiles(): (path: string) => Promise<boolean> {
+  let rows: Promise<MountTables> | undefined
+  return async (path) => {
+    rows ??= readMountTables()
+    return (await mountsOf(path, await rows)).some(({ isStale }) => !isStale)
+  }
+}
+
 function openForWriting(path: string): Promise<FileHandle | null> {
   return open(path, constants.O_RDWR | constants.O_NOFOLLOW).catch(() => null)
 }
@@ -74,23 +89,23 @@ async function overwrite(file: FileHandle, source: string): Promise<void> {
 }
 
 /** Finds the bind mounts of a file in the mount namespaces of all visible processes. */
-async function mountsOf(path: string): Promise<readonly FileMount[]> {
+async function mountsOf(path: string, tables?: MountTables): Promise<readonly FileMount[]> {
   const folder = await realpath(dirname(path)).catch(() => null)
   if (folder === null) return []
+  const { own, all } = tables ?? (await readMountTables())
   // A mount names its source from the top of the file system, which may be mounted anywhere and in part.
   const [, , device, top = '', point = ''] =
-    mountRows(readOrEmpty('/proc/self/mountinfo'))
+    own
       .filter(([, , , , at]) => at !== undefined && `${folder}/`.startsWith(join(at, '/')))
       .sort((a, b) => String(a[4]).length - String(b[4]).length)
       .at(-1) ?? []
   const source = join(top, relative(point, folder), basename(path))
-  return [...(await mountTables())]
-    .flatMap(mountRows)
+  return all
     .filter(([, , on, root]) => on === device && (root === source || root === source + DELETED))
     .map(([, , , root, target = '']) => ({ target, isStale: root !== source }))
 }
 
-async function mountTables(): Promise<ReadonlySet<string>> {
+async function readMountTables(): Promise<MountTables> {
   const pids = (await readdir('/proc').catch(() => [])).filter((name) => /^\d+$/.test(name))
   // Everybody may read the mounts of a process, but only its owner may read which namespace it is in.
   const namespaces = await Promise.all(pids.map((pid) => readlink(`/proc/${pid}/ns/mnt`).catch(() => pid)))
@@ -101,5 +116,5 @@ async function mountTables(): Promise<ReadonlySet<string>> {
     seen.add(namespaces[index])
     tables.add(table)
   }
-  return tables
+  return { own: mountRows(readOrEmpty('/proc/self/mountinfo')), all: [...tables].flatMap(mountRows) }
 }

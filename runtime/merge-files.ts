@@ -1,15 +1,28 @@
 import type { Stats } from 'node:fs'
 import { chmod, lchown, lstat, readdir, rename } from 'node:fs/promises'
+import { mountRows } from './mount-table.ts'
+import { readOrEmpty } from './read.ts'
+
+/** Tells whether a running container mounts this file alone. */
+export type IsBound = (path: Buffer) => Promise<boolean>
 
 /**
  * Moves a file or folder to a path on the same file system, as `cp -r` would copy it there: folders are merged, and each file is replaced
- * in one step. It follows no link, and changes nothing if a folder would replace a file or the reverse.
+ * in one step. It follows no link, and changes nothing if a folder would replace a file or the reverse, or if a mount is in the way.
  * @param takesOwners each entry gets the owner of the entry that it replaces, or else that of its new folder
  * @throws Error
  */
-export async function mergeFiles(from: string, to: string, takesOwners: boolean): Promise<void> {
+export async function mergeFiles(
+  from: string,
+  to: string,
+  takesOwners: boolean,
+  isBound: IsBound,
+): Promise<void> {
   const moves: Move[] = []
-  await plan(Buffer.from(from), Buffer.from(to), await lstat(to.replace(/\/[^/]*$/, '/')), moves)
+  const rows = mountRows(readOrEmpty('/proc/self/mountinfo'))
+  const foreign = rows.flatMap(([, , , , point]) => (point && !from.startsWith(`${point}/`) ? point : []))
+  const planning = { moves, isBound, mountPoints: new Set(foreign) }
+  await plan(Buffer.from(from), Buffer.from(to), await lstat(to.replace(/\/[^/]*$/, '/')), planning)
   for (const { source, target, owner } of moves) {
     if (takesOwners) await giveTo(source, owner)
     await rename(source, target)
@@ -22,26 +35,47 @@ interface Move {
   readonly owner: Stats
 }
 
-/** Thrown before any change, if only one of two entries is a folder. */
+interface Planning {
+  readonly moves: Move[]
+  readonly isBound: IsBound
+  /** No rename reaches into these. */
+  readonly mountPoints: ReadonlySet<string>
+}
+
+/** Thrown before any change, if an entry cannot be replaced. Its message follows the path. */
 export class MergeConflict extends Error {
   readonly path: string
 
-  constructor(path: string, isFolder: boolean) {
-    super(
-      `is ${isFolder ? 'a folder, and its replacement is not' : 'not a folder, and its replacement is one'}`,
-    )
+  constructor(path: string, why: string) {
+    super(why)
     this.path = path
   }
 }
 
-async function plan(source: Buffer, target: Buffer, folder: Stats, moves: Move[]): Promise<void> {
+async function plan(source: Buffer, target: Buffer, folder: Stats, planning: Planning): Promise<void> {
   const old = await lstat(target).catch((error) => (error.code === 'ENOENT' ? null : Promise.reject(error)))
   const isFolder = (await lstat(source)).isDirectory()
-  if (old !== null && old.isDirectory() !== isFolder) throw new MergeConflict(`${target}`, old.isDirectory())
-  if (old === null || !isFolder) moves.push({ source, target, owner: old ?? folder })
+  const refuse = (why: string): never => {
+    throw new MergeConflict(`${target}`, why)
+  }
+  if (old !== null && old.isDirectory() !== isFolder)
+    refuse(
+      isFolder ? 'is not a folder, and its replacement is one' : 'is a folder, and its replacement is not',
+    )
+  if (old !== null && planning.mountPoints.has(`${target}`))
+    refuse(
+      isFolder
+        ? 'has another file system mounted on it (copy that part by itself)'
+        : 'is a mount point, and cannot be replaced',
+    )
+  if (old?.isFile() && (await planning.isBound(target)))
+    refuse(
+      'is mounted alone by a running container, which would never see the new file (stop that container or its project first)',
+    )
+  if (old === null || !isFolder) planning.moves.push({ source, target, owner: old ?? folder })
   else
     for (const name of await readdir(source, 'buffer'))
-      await plan(below(source, name), below(target, name), old, moves)
+      await plan(below(source, name), below(target, name), old, planning)
 }
 
 async function giveTo(path: Buffer, owner: Stats): Promise<void> {

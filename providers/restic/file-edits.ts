@@ -56,6 +56,8 @@ export interface EditOrder {
   readonly journal: string
   readonly edits: readonly FileEdit[]
   readonly isDryRun: boolean
+  /** Paths of the host that running containers mount. An order that would replace one of them fails before its first write. */
+  readonly boundPaths?: readonly string[]
 }
 
 export interface EditResult {

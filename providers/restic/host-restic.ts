@@ -83,10 +83,18 @@ export class HostRestic implements Restic {
     )
   }
 
-  putInPlace(
-    ...[place, { staged, subpath, takesOwners }, signal]: Parameters<Restic['putInPlace']>
+  async putInPlace(
+    ...[place, { staged, subpath, takesOwners, boundPaths = [] }, signal]: Parameters<Restic['putInPlace']>
   ): Promise<void> {
-    const command = this.#helpers.commandFor('putInPlace', staged, subpath, takesOwners)
+    // The helper that renames sees only the place, so another one looks at the paths of the host.
+    const inodes =
+      boundPaths.length === 0
+        ? []
+        : await this.#helpers.resultOf<string[]>(
+            this.#helpers.commandFor('identifyFiles', boundPaths),
+            signal,
+          )
+    const command = this.#helpers.commandFor('putInPlace', staged, subpath, takesOwners, inodes)
     const capabilities = ['CHOWN', 'FOWNER', 'FSETID']
     return this.#helpers.demand({ ...command, mounts: [mountOf(place, PLACE_PATH)], capabilities }, signal)
   }

@@ -2,7 +2,7 @@
 
 import { encodeError } from './errors.ts'
 import { compareFiles, editFiles } from './helper/edits.ts'
-import { findImmovablePaths } from './helper/immovable.ts'
+import { findImmovablePaths, identifyFiles } from './helper/immovable.ts'
 import { listStored } from './helper/listing.ts'
 import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './helper/names.ts'
 import { lookAt, putInPlace } from './helper/place-files.ts'
@@ -23,7 +23,7 @@ const TASKS = {
   ...{ noteInTrash, noteGroupInTrash, moveToTrash, listTrash, takeFromTrash, eraseInTrash, forgetInTrash },
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
   ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames },
-  findImmovablePaths,
+  ...{ findImmovablePaths, identifyFiles },
   ...{ surveyParts, lookAt, putInPlace, listStored, compareFiles, editFiles },
 }
 export type BackupHelperTasks = typeof TASKS

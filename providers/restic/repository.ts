@@ -138,10 +138,16 @@ export interface Restic {
   /**
    * Moves copied files to a relative path of a place, as `mergeFiles` does, and deletes the folder that `staged` lies in.
    * @param subpath null only deletes that folder
+   * @param boundPaths paths of the host that containers mount. Nothing is copied if that would replace one of them
    */
   putInPlace(
     place: HostPlace,
-    order: { readonly staged: string; readonly subpath: string | null; readonly takesOwners: boolean },
+    order: {
+      readonly staged: string
+      readonly subpath: string | null
+      readonly takesOwners: boolean
+      readonly boundPaths?: readonly string[]
+    },
     signal: AbortSignal,
   ): Promise<void>
   /** Removes the containers of a killed agent, which may hold volumes. All other work does so by itself. */

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { ByteReader } from '../../../runtime/byte-reader.ts'
 import { BLOCK_BYTES, TAR_END, tarHeader, tarPadding } from '../../../runtime/tar-header.ts'
 import type { FileOwner } from '../model/version.ts'
+import { MAP_KEY, readGnuMap, readPosixMap, requireSoundMap, SPARSE_TYPE, withHoles } from './sparse-tar.ts'
 
 /*
  * As much of tar as the engine's archive API needs. A comparison must not decode names, which may be no UTF-8, and must not take an
@@ -37,7 +38,7 @@ const EXTENSION_BYTES_MAX = 1024 * 1024
 const ZEROS = Buffer.alloc(BLOCK_BYTES)
 export const EMPTY_TAR = TAR_END
 
-/** The entries of an archive. @throws Error if it lacks its end or is garbled; what the stream throws */
+/** The entries of an archive. A sparse file is an ordinary one, with zeros for its holes. @throws Error if it lacks its end or is garbled; what the stream throws */
 export async function* entriesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<TarEntry> {
   const reader = new ByteReader(stream)
   let extended = new Map<string, string>()
@@ -58,22 +59,39 @@ export async function* entriesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<
     const number = (key: string, at: number, length: number) =>
       Number(extended.get(key) ?? numberAt(block, at, length))
     const prefix = textAt(block, 257, 6) === 'ustar' ? textAt(block, 345, 155) : ''
-    const name = extended.get('path') ?? (prefix && `${prefix}/`) + textAt(block, 0, 100)
-    const size = number('size', 124, 12)
+    const name =
+      extended.get('GNU.sparse.name') ??
+      extended.get('path') ??
+      (prefix && `${prefix}/`) + textAt(block, 0, 100)
+    const storedBytes = number('size', 124, 12)
+    const header = { block, extended, numberAt }
+    const sparse =
+      type === SPARSE_TYPE
+        ? { ...(await readGnuMap(header, reader)), readBytes: 0 }
+        : await readPosixMap(header, reader)
+    let unreadBytes = storedBytes - (sparse?.readBytes ?? 0)
+    if (sparse !== null) requireSoundMap(sparse, unreadBytes)
+    async function* stored(length: number): AsyncGenerator<Buffer> {
+      for await (const piece of reader.pieces(length)) {
+        unreadBytes -= piece.length
+        yield piece
+      }
+    }
     const [mode, uid, gid] = [numberAt(block, 100, 8) & 0o7777, number('uid', 108, 8), number('gid', 116, 8)]
     const linkTo = extended.get('linkpath') ?? textAt(block, 157, 100)
     const attributes = [
       ...[mode, uid, gid, linkTo, numberAt(block, 329, 8), numberAt(block, 337, 8)],
       extended.get('SCHILY.xattr.security.capability') ?? '',
     ]
-    const content = reader.pieces(size)
+    const content = sparse === null ? reader.pieces(storedBytes) : withHoles(sparse, stored)
     const times = {
       modifiedSeconds: Math.floor(number('mtime', 136, 12)),
       ctime: extended.get('ctime') ?? '',
     }
-    yield { name: name.replace(/\/$/, ''), type, size, mode, uid, gid, linkTo, attributes, ...times, content }
-    for await (const _unread of content);
-    await reader.read(tarPadding(size).length)
+    const kind = { type: sparse === null ? type : TYPES.file, size: sparse?.size ?? storedBytes }
+    yield { name: name.replace(/\/$/, ''), ...kind, mode, uid, gid, linkTo, attributes, ...times, content }
+    for await (const _unread of sparse === null ? content : reader.pieces(unreadBytes));
+    await reader.read(tarPadding(storedBytes).length)
     extended = new Map()
   }
 }
@@ -170,7 +188,9 @@ function readRecords(text: string, into: Map<string, string>): void {
   for (let rest = text; rest !== ''; ) {
     const [start = '', length = '0', key = ''] = /^(\d+) ([^=]+)=/.exec(rest) ?? []
     if (Number(length) <= start.length) throw new Error('the archive is garbled')
-    into.set(key, rest.slice(start.length, Number(length) - 1))
+    const value = rest.slice(start.length, Number(length) - 1)
+    if (!/^GNU\.sparse\.(offset|numbytes)$/.test(key)) into.set(key, value)
+    else into.set(MAP_KEY, into.has(MAP_KEY) ? `${into.get(MAP_KEY)},${value}` : value)
     rest = rest.slice(Number(length))
   }
 }

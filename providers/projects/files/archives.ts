@@ -8,6 +8,12 @@ import { ProjectError } from '../model/errors.ts'
 type Members = AsyncIterable<TarMember>
 
 const COPIED_TYPES: readonly string[] = Object.values(TYPES)
+/** A contiguous file, and a folder of an incremental archive, whose content only lists its entries. */
+const SAME_AS: Readonly<Record<string, string>> = { 7: TYPES.file, D: TYPES.folder }
+/** Character devices, block devices and named pipes. */
+const SPECIAL_TYPES = ['3', '4', '6']
+/** A global header and the label of a tape stand for no file. */
+const IGNORED_TYPES = ['g', 'V']
 
 /** Returns a text with one character for each byte, as archives have their names. */
 export function bytesOf(text: string): string {
@@ -29,7 +35,7 @@ export function memberOf(name: string, { type, bytes, mode, uid, gid, modified }
 /**
  * Moves the members below one name to below another, and leaves out devices, sockets and named pipes.
  * @param from in bytes, like `to`; "" for an archive without a top folder
- * @throws ProjectError `PRJ_REFUSED` for a name that lies elsewhere
+ * @throws ProjectError `PRJ_REFUSED` for a name that lies elsewhere, and for a member that would not arrive under its name
  */
 export async function* moved(
   members: Members,
@@ -47,12 +53,43 @@ export async function* moved(
       )
     return [to, ...names.slice(top.length)].join('/')
   }
+  const tree = new ArchiveTree()
   for await (const member of members) {
-    const { name, type, linkTo } = member
-    if (COPIED_TYPES.includes(type))
-      yield { ...member, name: rename(name), linkTo: type === TYPES.hardLink ? rename(linkTo) : linkTo }
-    else if (type !== 'g') warn(`${JSON.stringify(textOf(name))} is a device or a pipe, and is not copied`)
+    const { linkTo } = member
+    const [type, shown] = [SAME_AS[member.type] ?? member.type, JSON.stringify(textOf(member.name))]
+    if (SPECIAL_TYPES.includes(type)) warn(`${shown} is a device or a pipe, and is not copied`)
+    if (SPECIAL_TYPES.includes(type) || IGNORED_TYPES.includes(type)) continue
+    const next = {
+      ...member,
+      ...(type === TYPES.folder && { size: 0, content: [] }),
+      ...{ type, name: rename(member.name), linkTo: type === TYPES.hardLink ? rename(linkTo) : linkTo },
+    }
+    const fault = COPIED_TYPES.includes(type) ? tree.add(next) : 'of a kind that cannot be copied'
+    if (fault !== null) throw new ProjectError('PRJ_REFUSED', `the archive has the entry ${shown} ${fault}`)
+    yield next
   }
+}
+
+/** The folders and links of an archive so far. The engine unpacks through a link of the same archive, and then the file is lost. */
+class ArchiveTree {
+  readonly #folders = new Set<string>()
+  readonly #links = new Set<string>()
+
+  /** Notes a member, and returns the end of a sentence if it would not arrive, or would delete earlier members. */
+  add({ name, type, linkTo }: TarMember): string | null {
+    const above = foldersAbove(name)
+    const passed = type === TYPES.hardLink ? [...above, ...foldersAbove(linkTo)] : above
+    if (passed.some((each) => this.#links.has(each))) return 'below a link, and no link is followed'
+    if (type !== TYPES.folder && this.#folders.has(name)) return 'both as a folder and as something else'
+    for (const each of type === TYPES.folder ? [...above, name] : above) this.#folders.add(each)
+    if (type === TYPES.link || (type === TYPES.hardLink && this.#links.has(linkTo))) this.#links.add(name)
+    else this.#links.delete(name)
+    return null
+  }
+}
+
+function foldersAbove(name: string): readonly string[] {
+  return Array.from(name.matchAll(/\//g), ({ index }) => name.slice(0, index))
 }
 
 /** Returns the first member, and all members including that one. @throws ProjectError `PRJ_REFUSED` if there is none */

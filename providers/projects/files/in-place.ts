@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { posix } from 'node:path'
 import { ARRIVING, type FileEntry, type FileLook } from '../../restic/file-entry.ts'
 import type { BackupHost } from '../backups/backup-host.ts'
+import { listBoundPaths } from '../data/bound-files.ts'
 import { TOP } from '../data/storage.ts'
 import { entriesOf, packed, type TarMember, TYPES } from '../data/tar.ts'
 import { ProjectError } from '../model/errors.ts'
@@ -26,6 +27,8 @@ export interface PlacedPath extends DataPath {
 }
 
 const CLEAN_UP_MS = 60_000
+/** With more names in one copy, any mount of another container may be one of its files. */
+const NAMES_MAX = 100_000
 
 /** Lists or sends what a place has at a path. */
 export async function readPlace(
@@ -51,7 +54,7 @@ export async function readPlace(
 /** Takes an archive into a place. @param beforeSwitch may throw to keep the files from taking their places */
 export async function writePlace(
   { restic, storage }: PlaceHost,
-  found: PlacedPath,
+  found: PlacedPath & { readonly project: string },
   { path, isContents = false, keepsOwners = false }: FilesOrder,
   client: FilesClient,
   beforeSwitch: () => Promise<void>,
@@ -78,17 +81,23 @@ export async function writePlace(
     ARRIVING + randomBytes(4).toString('hex'),
   )
   const staged = posix.join(folder, 'top')
+  const fileNames = new Set<string>()
   async function* arriving(): AsyncGenerator<TarMember> {
     yield memberOf(posix.join(TOP, folder), closedFolder())
     const prefix = bytesOf(posix.join(TOP, staged))
     for await (const member of moved(members, top.name, prefix, warn)) {
-      requireVisible(final + textOf(member.name.slice(prefix.length)), member, covered)
+      const shownPath = final + textOf(member.name.slice(prefix.length))
+      requireVisible(shownPath, member, covered)
+      if (fileNames.size < NAMES_MAX) fileNames.add(posix.basename(shownPath))
       yield member
     }
   }
   const order = { staged, takesOwners: !keepsOwners }
+  let boundPaths: readonly string[]
   try {
     await storage.write(place, packed(arriving()), signal)
+    const names = fileNames.size < NAMES_MAX ? fileNames : { has: () => true }
+    boundPaths = await listBoundPaths(storage, found.project, names, signal)
     await beforeSwitch()
   } catch (error) {
     await restic
@@ -98,7 +107,7 @@ export async function writePlace(
   }
   // A client that leaves now must not stop the renaming half way.
   const target = posix.join(subpath, posix.relative(shown, final))
-  await restic.putInPlace(place, { ...order, subpath: target }, new AbortController().signal)
+  await restic.putInPlace(place, { ...order, subpath: target, boundPaths }, new AbortController().signal)
 }
 
 /** The container would never see a file below another mount. */

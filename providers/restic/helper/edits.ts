@@ -22,7 +22,8 @@ import {
   stateOf,
 } from '../file-edits.ts'
 import { type FoundFile, findFile, putFile } from './edited-files.ts'
-import { createFolder, statIfThere, syncFolder, unlessMissing } from './host-files.ts'
+import { createFolder, mountedPaths, statIfThere, syncFolder, unlessMissing } from './host-files.ts'
+import { identifyFiles, inodeOf } from './immovable.ts'
 
 interface Journal {
   readonly state: 'writing' | 'written' | 'undone'
@@ -99,6 +100,7 @@ async function edit(order: EditOrder): Promise<EditResult> {
   const files = journal?.state === 'writing' ? [...journal.files] : []
   const folders = [...due, ...files].map(({ folder }) => folder)
   if (order.isDryRun || folders.length === 0) return { folders, conflicts }
+  await requireUnbound(due, order.boundPaths ?? [])
   await createHome(home)
   for (const { folder, path, base64, found } of due) {
     const known = files.findIndex((each) => each.folder === folder && each.path === path)
@@ -111,6 +113,20 @@ async function edit(order: EditOrder): Promise<EditResult> {
   await writeJournal(home, { state: 'written', files })
   await prune(home)
   return { folders, conflicts }
+}
+
+/** The project's services that mount the folder have stopped, so a file can only be mounted by the host or by another container. */
+async function requireUnbound(
+  files: readonly (FileName & { readonly root: string })[],
+  boundPaths: readonly string[],
+): Promise<void> {
+  const [inodes, mounted] = [await identifyFiles(boundPaths), mountedPaths()]
+  for (const { root, folder, path } of files)
+    if (mounted.includes(join(root, path)) || inodes.includes((await inodeOf(join(root, path))) ?? ''))
+      throw new ResticError(
+        'RESTIC_INVALID',
+        `${JSON.stringify(`./${folder}/${path}`)} is mounted alone, so it is never replaced; stop the container that mounts it, or name the file with --keep-live`,
+      )
 }
 
 /** Fills in what an edit takes from earlier journals. They are missing after a move, or once they are pruned. */

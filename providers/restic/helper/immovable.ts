@@ -1,6 +1,6 @@
 /* Applies the rule of `../immovable.ts` to the disk as it is now. Each task that renames, replaces or deletes users' data asks here first. */
 
-import { stat } from 'node:fs/promises'
+import { lstat, stat } from 'node:fs/promises'
 import { readOrEmpty } from '../../../runtime/read.ts'
 import { resolveOnHost } from '../../helpers/inside/host-paths.ts'
 import { HELPER_PATHS } from '../../helpers/mounts.ts'
@@ -42,6 +42,19 @@ export async function requireMovable(entry: string, dataDir?: string): Promise<v
 export async function requireNoMountInside(entry: string): Promise<void> {
   if ((await immovableAt(entry, hostPathOf(entry)))?.kind === 'mount-inside')
     await requireMovable(entry, hostPathOf(entry))
+}
+
+/** Returns the `inodeOf` each of these paths of the host that leads to a regular file. */
+export async function identifyFiles(paths: readonly string[]): Promise<string[]> {
+  const inodes: string[] = []
+  for (const path of paths) inodes.push((await resolveOnHost(path).then(inodeOf, () => null)) ?? '')
+  return inodes.filter(Boolean)
+}
+
+/** Returns the device and the inode of a regular file, which are the same in every container; null for anything else. */
+export async function inodeOf(path: string | Buffer): Promise<string | null> {
+  const stats = await lstat(path, { bigint: true }).catch(() => null)
+  return stats?.isFile() ? `${stats.dev}:${stats.ino}` : null
 }
 
 /** The task for plans. It follows all links, and returns for each path of the host why it must stay, or null. */

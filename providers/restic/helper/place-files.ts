@@ -8,6 +8,7 @@ import { flush } from '../../helpers/inside/programs.ts'
 import { ResticError } from '../errors.ts'
 import { ARRIVING, type FileEntry, type FileLook, LISTED_MAX, PLACE_PATH } from '../file-entry.ts'
 import { statIfThere } from './host-files.ts'
+import { inodeOf } from './immovable.ts'
 
 /** No copy takes this long. */
 const ABANDONED_MS = 7 * 86_400_000
@@ -35,6 +36,7 @@ export async function putInPlace(
   staged: string,
   subpath: string | null,
   takesOwners: boolean,
+  boundInodes: readonly string[],
 ): Promise<void> {
   const folder = join(PLACE_PATH, dirname(staged))
   try {
@@ -43,7 +45,9 @@ export async function putInPlace(
       throw new ResticError('RESTIC_FAILED', 'the folder was moved or deleted during the copy')
     // After a power cut, a name must not lead to a file whose contents were still in memory.
     await flush(folder)
-    await mergeFiles(join(PLACE_PATH, staged), join(PLACE_PATH, subpath), takesOwners)
+    const isBound = async (path: Buffer): Promise<boolean> =>
+      boundInodes.length > 0 && boundInodes.includes((await inodeOf(path)) ?? '')
+    await mergeFiles(join(PLACE_PATH, staged), join(PLACE_PATH, subpath), takesOwners, isBound)
   } catch (error) {
     if (!(error instanceof MergeConflict)) throw error
     const path = JSON.stringify(relative(PLACE_PATH, error.path))

@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import { transferMeter } from '../../../../providers/projects/backups/progress.ts'
 import { entriesOf, packed, type TarMember, TYPES } from '../../../../providers/projects/data/tar.ts'
 import { memberOf, moved } from '../../../../providers/projects/files/archives.ts'
+import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import { counted } from '../../../../runtime/words.ts'
@@ -170,6 +171,8 @@ async function* underOneFolder(tar: AsyncIterable<Buffer>, warn: Copying['warn']
   try {
     for await (const member of moved(entriesOf(tar), '', 'top', warn)) if (member.name !== 'top') yield member
   } catch (error) {
+    if (error instanceof ProjectError)
+      throw new CliError('CLI_FAILED', `${error.message}; nothing was copied`)
     throw new CliError('CLI_FAILED', `the input is not a whole, uncompressed tar: ${messageOf(error)}`)
   }
 }

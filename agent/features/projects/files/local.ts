@@ -15,6 +15,7 @@ import {
   withTop,
 } from '../../../../providers/projects/files/archives.ts'
 import { ARRIVING } from '../../../../providers/restic/file-entry.ts'
+import { watchBoundFiles } from '../../../../runtime/bound-file.ts'
 import { MergeConflict, mergeFiles } from '../../../../runtime/merge-files.ts'
 import { CliError } from '../../../cli/errors.ts'
 
@@ -81,7 +82,8 @@ export async function writeLocal(
   })
   try {
     await unpack(moved(all, top.name, 'top', warn), folder, keepsOwners)
-    await mergeFiles(join(folder, 'top'), final, false)
+    const isBound = watchBoundFiles()
+    await mergeFiles(join(await fs.realpath(folder), 'top'), final, false, (each) => isBound(`${each}`))
   } catch (error) {
     throw error instanceof MergeConflict
       ? new CliError('CLI_FAILED', `${JSON.stringify(error.path)} ${error.message}; nothing was copied`)

@@ -51,8 +51,9 @@ t.test('an archive that breaks off or leads elsewhere changes nothing', async (t
     [[file('other/a')], /leads out of it/],
     [
       [{ ...head, name: 'from/up', type: TYPES.link, linkTo: path('.') }, file('from/up/file')],
-      /outside its folders/,
+      /below a link/,
     ],
+    [[file('from/none/file')], /outside its folders/],
     [[{ ...head, name: 'from/c', type: TYPES.folder }], /is not a folder, and its replacement is one/],
     [[{ ...file('from/short'), size: 5 }], /has changed its size/],
   ] as const
