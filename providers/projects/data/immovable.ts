@@ -1,10 +1,12 @@
 /* Finds the data of this host that are never renamed, replaced or deleted. `providers/restic/immovable.ts` has the rule. */
 
 import { readOrEmpty } from '../../../runtime/read.ts'
-import { findImmovable, type Immovable, parseMounts } from '../../restic/immovable.ts'
+import { shellQuote } from '../../../runtime/shell-quote.ts'
+import { findImmovable, type Immovable, immovableText, parseMounts } from '../../restic/immovable.ts'
+import { ProjectError } from '../model/errors.ts'
 import type { DataPlace } from '../model/project.ts'
 import type { DataHost } from './data-host.ts'
-import { isPlainVolume } from './places.ts'
+import { isPlainVolume, placeText } from './places.ts'
 
 /**
  * Returns for each place why it must stay as it is, or null. That takes one helper container for all places. A host without that
@@ -30,4 +32,38 @@ export async function findImmovablePlaces(
   }
   const found = await helper.run('findImmovablePaths', [asked, dataDir], signal)
   return paths.map((path) => (path === null ? null : (found[asked.indexOf(path)] ?? null)))
+}
+
+/**
+ * Refuses an operation on places of which one must stay as it is.
+ * @param outcome what follows for that place, and the ways out; null lets the place pass
+ * @throws ProjectError `PRJ_REFUSED`; DockerError, ResticError
+ */
+export async function requireMovablePlaces(
+  host: DataHost,
+  places: readonly DataPlace[],
+  outcome: (found: Immovable, place: DataPlace) => string | null | Promise<string | null>,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const [index, found] of (await findImmovablePlaces(host, places, signal)).entries()) {
+    const place = places[index] as DataPlace
+    const text = found && (await outcome(found, place))
+    if (found && text)
+      throw new ProjectError(
+        'PRJ_REFUSED',
+        `${placeText(place)} on ${host.node} ${immovableText(found)}, ${text}`,
+      )
+  }
+}
+
+/** Returns the way out that suits each operation: the mount ends, or the data are declared as not the project's own. */
+export function immovableRemedy({ kind, point }: Immovable): string {
+  return kind === 'file-server'
+    ? 'If all hosts mount it, list it under x-constellation as shared'
+    : `Unmount it there with: sudo umount ${shellQuote(point)}. Then give its files a mount of their own in the Compose file`
+}
+
+/** The `outcome` for data that are about to be copied into a pool. */
+export function poolOutcome(found: Immovable): string {
+  return `so it cannot go into a pool; leave it on its host with --standby-exclude. ${immovableRemedy(found)}`
 }

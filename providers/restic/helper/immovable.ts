@@ -2,6 +2,7 @@
 
 import { lstat, stat } from 'node:fs/promises'
 import { readOrEmpty } from '../../../runtime/read.ts'
+import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { resolveOnHost } from '../../helpers/inside/host-paths.ts'
 import { HELPER_PATHS } from '../../helpers/mounts.ts'
 import { ResticError } from '../errors.ts'
@@ -31,7 +32,10 @@ export async function immovableAt(entry: string, dataDir?: string): Promise<Immo
 export async function requireMovable(entry: string, dataDir?: string): Promise<void> {
   const found = await immovableAt(entry, dataDir)
   if (found === null) return
-  const remedy = found.kind === 'file-server' ? 'move its files aside yourself' : 'unmount that first'
+  const remedy =
+    found.kind === 'file-server'
+      ? 'move its files aside yourself, or get those of a backup with `constellation projects cp --backup`'
+      : `unmount that first: sudo umount ${shellQuote(found.point)}`
   throw new ResticError(
     'RESTIC_FAILED',
     `${JSON.stringify(hostPathOf(entry))} ${immovableText(found)}, so it is never renamed or replaced; ${remedy}`,

@@ -57,9 +57,16 @@ export async function inquireStandby(
   const places = Object.fromEntries(homes.toReversed().map((home) => [home.node, home.places]))
   const keys = excluded.map(({ key }) => key)
   const measured = homes[0] && { ...homes[0], places: without(homes[0].places, ...keys, ...undecided) }
+  const converted = shape.data.flatMap(({ key, scope }) => {
+    const hasData = homes.some((home) => key in home.places)
+    return pooled === undefined && scope === 'local' && hasData && !items.some((item) => item.key === key)
+      ? key
+      : []
+  })
+  const question = { project: name, items, places, undecided, converted }
   const [order, sightings] = await Promise.all([
     inquireRoom(context, name, { wish, found, measured }, signal),
-    hasPool && items.length > 0 && context.pools.sight({ project: name, items, places, undecided }, signal),
+    hasPool && items.length + converted.length > 0 && context.pools.sight(question, signal),
   ])
   return {
     analysis: { ...analysis, shape },

@@ -349,6 +349,14 @@ export const PROJECT_CODES = {
     remedy:
       'Use `sudo constellation projects run NAME SERVICE -- COMMAND` or `constellation deploy` instead, or hand the project back to Compose with `constellation projects release NAME`. Remove leftover containers with `docker rm -f`.',
   },
+  'project-mount-in-pool': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'Another file system is mounted within the data of a project with a standby. No snapshot has its files, so a takeover would start without them. Moves, restores and `--no-standby` are refused meanwhile.',
+    remedy:
+      'Unmount it and mount it outside the data. Then give it a mount of its own in the Compose file, and deploy with `--standby-exclude` for that path, or declare it `shared`.',
+  },
   'project-name-taken': {
     check: 'projects',
     severity: 'warn',

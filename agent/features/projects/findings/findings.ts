@@ -17,6 +17,7 @@ import { isExpected } from './rules/expected.ts'
 import { unscheduledBackups } from './rules/unscheduled.ts'
 import { withNames } from './rules/with-names.ts'
 
+const innerMountsModule = onFirstUse<typeof import('./inner-mounts.ts')>(import.meta, './inner-mounts.ts')
 const projectFindingsModule = onFirstUse<typeof import('./project-findings.ts')>(
   import.meta,
   './project-findings.ts',
@@ -33,6 +34,12 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
       host.catalog.store.instances(name).flatMap(({ service: { labels } }) => projectOfLabels(labels) ?? []),
     ),
   ]
+  host.findings.add({
+    find: () =>
+      projects.values.values().some(({ standby }) => standby !== undefined)
+        ? innerMountsModule().innerMountFindings(host.node, projects.values.values())
+        : [],
+  })
   host.findings.add({
     isShared: true,
     find: () => {

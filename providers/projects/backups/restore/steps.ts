@@ -3,11 +3,13 @@ import { finished } from 'node:stream/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { Garbage } from '../../../../runtime/garbage.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
+import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { ResticError } from '../../../restic/errors.ts'
 import type { ResticPart, TransferListener } from '../../../restic/repository.ts'
 import { noteExclusions } from '../../data/account/notes.ts'
 import { requirePoolUnused, requireUnused } from '../../data/account/users.ts'
+import { requireMovablePlaces } from '../../data/immovable.ts'
 import type { RestoreMark } from '../../data/marks.ts'
 import { refusal } from '../../data/move/parts.ts'
 import { roomCheckOf } from '../../data/move/room.ts'
@@ -186,7 +188,7 @@ async function requireFreePorts({ host, project }: RestoreAttempt, version: Vers
   if (taken !== null) throw refusal(`${host.node} could not start it: ${taken}`)
 }
 
-/** Another user would lose its writes with the replaced data, or go on with those. */
+/** Another user, also one of a file server or of a mounted disk, would lose its writes with the replaced data, or go on with those. */
 async function requireNoOtherUser(
   { host, project, move, signal }: RestoreAttempt,
   { places, replaced, swaps, renames = [] }: Omit<RestoreMark, 'state'>,
@@ -200,6 +202,22 @@ async function requireNoOtherUser(
   const swapped = [...swaps.map(({ path }) => ({ path })), ...renames.map(({ name }) => name)]
   const all = [...changed, ...Object.values(replaced), ...swapped]
   await requireUnused(host, project.name, all, 'replace', signal)
+  const beside = `To get the files of the backup beside them, use \`constellation projects cp --backup\` or \`restore --as\``
+  await requireMovablePlaces(
+    host,
+    all,
+    async ({ kind, point }, place) => {
+      if (kind !== 'file-server')
+        return `so it is never replaced. Unmount that first: sudo umount ${shellQuote(point)}`
+      const content = 'path' in place ? await host.storage.look(place.path, signal) : 'filled'
+      // `planSwap` has staged the files within such a path only because it was empty, and the swap looks again.
+      const isStaged = swaps.some(({ path }) => 'path' in place && path === place.path)
+      return isStaged || ['missing', 'empty'].includes(content)
+        ? null
+        : `so it is never replaced. Move its files aside yourself. ${beside}`
+    },
+    signal,
+  )
 }
 
 /** Only the size of the whole backup is known, so it has to fit on one of the disks that it goes to. */

@@ -8,6 +8,7 @@ import type { DataPlace, Project } from '../../model/project.ts'
 import { isRemoved, recordOn } from '../../model/record.ts'
 import type { DataHost } from '../data-host.ts'
 import { holds, placeText } from '../places.ts'
+import { requireNoInnerMount } from '../standby/inner-mounts.ts'
 import { hostNamesOf, type Overlap, overlapsIn } from './spellings.ts'
 import { nameOnHost, type PlaceUse, usesOfContainers, usesOfPolicy, usesOfRecord } from './uses.ts'
 
@@ -138,6 +139,7 @@ export async function requirePoolUnused(
   intent: Intent,
   signal: AbortSignal,
 ): Promise<void> {
+  requireNoInnerMount(project, host.node)
   const places = Object.values(project.homes.find(({ node }) => node === host.node)?.places ?? {})
   const refusal = refusalFor(await usersOfData(host, project.name, places, signal), intent, host.node)
   if (refusal !== null) throw new ProjectError('PRJ_REFUSED', refusal)

@@ -10,6 +10,7 @@ import type { Move, Project } from '../../model/project.ts'
 import type { ProjectStore } from '../../model/store.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
+import { immovableRemedy, requireMovablePlaces } from '../immovable.ts'
 import { leaving } from '../names/departure.ts'
 import { placeText } from '../places.ts'
 import { homeOf } from '../settle.ts'
@@ -85,6 +86,7 @@ export class MoveSource {
     const survey = () => resultOf(this.#callHelper(request, parts, { method: 'survey' }, signal))
     if (request.kind === 'survey') return (await survey()) as readonly Example[]
     if (request.kind === 'measure') {
+      await requireMovableParts(this.#host, move, parts, signal)
       // An older target would drop the metadata, and report an equal copy.
       if (!request.takesMetadata && parts.some(({ hasMetadata }) => hasMetadata))
         requireAccepted(move, (await surveyed(move, survey)) ?? [], `${move.to} has a release before 0.8.0`)
@@ -183,6 +185,23 @@ export class MoveSource {
     }
     return measured
   }
+}
+
+/** The copy would part the project from a file server or a disk, on which others may go on expecting its writes. */
+async function requireMovableParts(
+  host: DataHost,
+  { acceptsLoss, undoes, to }: Move,
+  parts: readonly MovedItem[],
+  signal: AbortSignal,
+): Promise<void> {
+  if (acceptsLoss || undoes) return
+  await requireMovablePlaces(
+    host,
+    parts.flatMap(({ place, within }) => (within === null ? place : [])),
+    (found) =>
+      `which a move leaves alone. ${immovableRemedy(found)}. To go on with a copy of the files on ${to}, add --accept-loss`,
+    signal,
+  )
 }
 
 /** Whether a request may be made while the project runs. */

@@ -10,6 +10,7 @@ import type { DataItem } from '../../model/version.ts'
 import { OF_THE_USER } from '../../spec/environment.ts'
 import { requireUnused } from '../account/users.ts'
 import type { DataHost } from '../data-host.ts'
+import { requireMovablePlaces } from '../immovable.ts'
 import type { ProjectMarks } from '../marks.ts'
 import { refusal } from '../move/parts.ts'
 import { planSwaps } from '../names/planning.ts'
@@ -117,6 +118,17 @@ async function requireFreeName(
 ): Promise<void> {
   await requireUnused(host, record.name, [place], 'take-away', signal)
   const helper = helperOf(host)
+  await requireMovablePlaces(
+    host,
+    [place, name],
+    ({ kind }, each) =>
+      each === name
+        ? 'so it is never replaced; name another folder'
+        : kind === 'file-server'
+          ? 'so it is never renamed; name the folder that has it'
+          : 'so it is never renamed; unmount that first',
+    signal,
+  )
   if ((await planSwaps(host, record.name, { id: 'plan', names: { [key]: name }, marks }, signal)).length > 0)
     return
   if ('path' in name && 'path' in place) {

@@ -11,6 +11,7 @@ import type { DataItem } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { allUsersOf, refusalFor } from '../account/users.ts'
 import { canContinue } from '../declared.ts'
+import { poolOutcome, requireMovablePlaces } from '../immovable.ts'
 import { demandRest } from '../move/parts.ts'
 import { originsOf } from '../origins.ts'
 import type { WriterReplacement } from '../runner-data.ts'
@@ -67,6 +68,12 @@ export async function carryIn(pool: ProjectPool, opening: ScopeChanges): Promise
       : { key, place, path: `live/${pathOf(key)}` },
   )
   await demandRest(host, project.name, copies, true, signal)
+  await requireMovablePlaces(
+    host,
+    copies.map(({ place }) => place),
+    poolOutcome,
+    signal,
+  )
   const copyAll = async (isFinal: boolean): Promise<void> => {
     for (const { place, path } of copies) await files.copy({ direction: 'in', place, path, isFinal }, signal)
   }

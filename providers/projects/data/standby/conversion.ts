@@ -7,6 +7,7 @@ import { itemText } from '../../model/data-keys.ts'
 import type { DataPlace } from '../../model/project.ts'
 import { requirePoolUnused } from '../account/users.ts'
 import { syncDisks } from '../file-systems.ts'
+import { poolOutcome, requireMovablePlaces } from '../immovable.ts'
 import type { CopyMark } from '../marks.ts'
 import { demandRest, partsOf, refusal } from '../move/parts.ts'
 import { demandRoom } from '../move/room.ts'
@@ -47,6 +48,14 @@ export function conversionIntoPool(attempt: PoolMoveAttempt): MoveSteps {
     const copies = parts
       .filter(({ within }) => within === null)
       .map(({ key, place }) => ({ key, place, path: posix.join(STAGING, pathInPool(key)) }))
+    // A later mount reaches no running container, and the helper leaves its folder alone, so the stop need not wait for this.
+    if (!isFinal)
+      await requireMovablePlaces(
+        host,
+        copies.map(({ place }) => place),
+        poolOutcome,
+        signal,
+      )
     await pool.alone(signal, async () => {
       if (pool.newestEpoch > 0) throw refusal(`the pool on ${host.node} has newer data already`)
       await createStaging(pool, copies, signal)

@@ -1,9 +1,11 @@
 /* What a host has of the items that a deploy takes into a pool or keeps out of it. */
 
+import type { Immovable } from '../../../restic/immovable.ts'
 import { ProjectError } from '../../model/errors.ts'
 import type { DataPlace } from '../../model/project.ts'
 import type { DataItem } from '../../model/version.ts'
 import { refusalFor, usersOf } from '../account/users.ts'
+import { findImmovablePlaces } from '../immovable.ts'
 import { type ExcludedRole, leftMarkOf, type ProjectMarks, usedPlace, wasUsed } from '../marks.ts'
 import { isBound } from '../names/volumes.ts'
 import { type DataLocations, isPlainVolume, nestedPlace, usualPlace } from '../places.ts'
@@ -19,6 +21,8 @@ export interface SightingQuestion {
   readonly places: Readonly<Record<string, DataLocations>>
   /** The keys of the items for which the plan must propose an option. Only those are measured. */
   readonly undecided: readonly string[]
+  /** The keys of further items that a conversion would copy. The host only tells whether they are immovable. */
+  readonly converted?: readonly string[]
 }
 
 export interface ItemSighting {
@@ -39,6 +43,8 @@ export interface HostSighting {
   readonly freeBytes: number
   /** By key. */
   readonly items: Readonly<Record<string, ItemSighting>>
+  /** By key, the items that must stay as they are. A host of an earlier release does not tell. */
+  readonly immovable?: Readonly<Record<string, Immovable>>
 }
 
 /** The answers by host. A host that is away, or runs a release before 0.8.0, is absent. */
@@ -52,7 +58,7 @@ export async function sightItems(
   question: SightingQuestion,
   signal: AbortSignal,
 ): Promise<HostSighting> {
-  const { project, undecided } = question
+  const { project, undecided, converted = [] } = question
   const marks = await host.marks.read(project, signal)
   const { freeBytes } = await host.pools.support(signal)
   const sight = async (item: DataItem): Promise<readonly [string, ItemSighting]> => {
@@ -74,7 +80,20 @@ export async function sightItems(
     const bytes = seen.content === 'filled' ? await host.pools.measure([place], inTime).catch(() => null) : 0
     return [key, { ...seen, bytes, isUsedByOthers: refusalFor(users, 'take-away', host.node) !== null }]
   }
-  return { freeBytes, items: Object.fromEntries(await Promise.all(question.items.map(sight))) }
+  const items = await Promise.all(question.items.map(sight))
+  const places = [
+    ...items.flatMap(([key, { place, content }]) => (content === 'unmounted' ? [] : { key, place })),
+    ...Object.entries(question.places[host.node] ?? {}).flatMap(([key, place]) =>
+      converted.includes(key) ? { key, place } : [],
+    ),
+  ]
+  const found = await findImmovablePlaces(
+    host,
+    places.map(({ place }) => place),
+    signal,
+  )
+  const immovable = places.flatMap(({ key }, index) => (found[index] ? [[key, found[index]] as const] : []))
+  return { freeBytes, items: Object.fromEntries(items), immovable: Object.fromEntries(immovable) }
 }
 
 async function lookAt(

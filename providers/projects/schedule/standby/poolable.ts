@@ -2,6 +2,7 @@
 
 import { sizeText } from '../../../../runtime/text.ts'
 import { poolBytesFor } from '../../../pools/pool.ts'
+import { immovableText } from '../../../restic/immovable.ts'
 import { isOnlyRead } from '../../data/account/uses.ts'
 import { historyOf, originsOf } from '../../data/origins.ts'
 import type { HostSighting, Sightings } from '../../data/standby/sighting.ts'
@@ -53,11 +54,13 @@ export function requirePoolable(
       )
     if (isPooled(project)) requireCarriable(project, key)
   }
-  const outside = shape.data.filter((item) => isOutsidePool(item, standby.includes))
-  if (outside.length === 0) return
   const holder = dataHolderOf(project)
-  const others = [...sightings].filter(([node]) => node !== holder && node === (standby.node ?? node))
   const own = sightings.get(holder)
+  const isBarred = ({ key, scope }: DataItem): boolean =>
+    scope === 'local' && !(key in pooled) && whyImmovable(key, shape, own) !== null
+  const outside = shape.data.filter((item) => isOutsidePool(item, standby.includes) || isBarred(item))
+  if (outside.length === 0) return
+  const others = [...sightings].filter(([node]) => node !== holder && node === (standby.node ?? node))
   const roomOfStandby = others.length === 0 ? Infinity : Math.max(...others.map(([, each]) => each.freeBytes))
   const room = own && { ...own, freeBytes: Math.min(own.freeBytes, roomOfStandby) }
   const fresh = outside.filter(({ key }) => !(key in pooled))
@@ -65,7 +68,18 @@ export function requirePoolable(
     hasBackups && scope === 'local' && !isOnlyRead(shape, key) ? key : [],
   )
   const libraries = fresh.filter(({ key }) => isOnlyRead(shape, key) && own?.items[key]?.content !== 'file')
-  throw new RefusedFor(causesOf(outside, reasonsToExclude(fresh, shape, room, dataBytes), saved, libraries))
+  const reasons = reasonsToExclude(fresh, shape, room, dataBytes)
+  throw new RefusedFor(
+    causesOf(outside, reasons, { saved, libraries, includes: standby.includes, host: own }),
+  )
+}
+
+/** Returns why a conversion could not set the original of an item aside; null if it could. A file within another item goes with that. */
+function whyImmovable(key: string, { data }: ProjectShape, host: HostSighting | undefined): string | null {
+  const found = host?.immovable?.[key]
+  if (found !== undefined) return immovableText(found)
+  const isAlone = !data.some((other) => other.key !== key && areOverlapping(other.key, key))
+  return host?.items[key]?.content === 'file' && isAlone ? 'is a file that is mounted alone' : null
 }
 
 /** Tells whether a pool with these includes would lack a local item. */
@@ -87,8 +101,10 @@ export function reasonsToExclude(
   for (const item of items.toSorted((a, b) => bytesOf(a) - bytesOf(b))) {
     const { key, volume } = item
     const seen = host?.items[key]
+    const immovable = whyImmovable(key, shape, host)
     if (volume?.hasDriver || seen?.hasDriver) reasons.set(key, 'has a driver')
     else if (belongsToHost(selectorOf(key), isOnlyRead(shape, key))) reasons.set(key, 'belongs to the host')
+    else if (immovable !== null) reasons.set(key, immovable)
     else if (seen?.isUsedByOthers) reasons.set(key, 'something else uses too')
     else if (seen?.bytes === null) reasons.set(key, 'could not be measured in time')
     else if (bytesOf(item) > 0 && fits(taken, host) && !fits(taken + bytesOf(item), host))
@@ -106,12 +122,19 @@ function fits(bytes: number, host: HostSighting | undefined): boolean {
   return poolBytesFor(bytes) <= (host?.freeBytes ?? Infinity)
 }
 
-/** @param saved the keys of the written items that backups have now. Only the user may take those out of the backups */
+interface ProposalFacts {
+  /** The keys of the written items that backups have now. Only the user may take those out of the backups. */
+  readonly saved: readonly string[]
+  readonly libraries: readonly DataItem[]
+  /** As `Standby.includes`. */
+  readonly includes: readonly string[]
+  readonly host: HostSighting | undefined
+}
+
 function causesOf(
   items: readonly DataItem[],
   reasons: ReadonlyMap<string, string>,
-  saved: readonly string[],
-  libraries: readonly DataItem[],
+  { saved, libraries, includes, host }: ProposalFacts,
 ): readonly RefusalCause[] {
   const keys = items.flatMap(({ key }) => (reasons.has(key) ? [] : key))
   const flags = keys.map((key) => `--standby-include ${JSON.stringify(selectorOf(key))}`).join(' ')
@@ -122,12 +145,20 @@ function causesOf(
     remedy: `copy that into the pool with ${flags}. To leave a media library on its host, use --standby-exclude instead`,
     amendment: { ...adding('--standby-include', ...keys.map(selectorOf)), ...(read !== '' && { caveat }) },
   }
+  const otherWayOf = (key: string): string => {
+    if (host?.items[key]?.content === 'file') return 'mount a folder that has the file'
+    return host?.immovable?.[key]?.kind === 'mount-inside'
+      ? 'unmount that file system, and give its files a mount of their own'
+      : 'list it under x-constellation as shared if all hosts see the same files'
+  }
+  const isIncluded = (key: string): boolean => includes.includes(selectorOf(key))
   const excluding = [...reasons].map(([key, reason]) => ({
-    message: `a standby would lack ${itemText(key)}, which ${reason}`,
-    remedy: `leave it on its host with --standby-exclude ${JSON.stringify(selectorOf(key))}${saved.includes(key) ? ', which ENDS its backups' : ''}, or list it under x-constellation as shared if all hosts see the same files`,
+    message: `a standby ${isIncluded(key) ? 'cannot include' : 'would lack'} ${itemText(key)}, which ${reason}`,
+    remedy: `leave it on its host with --standby-exclude ${JSON.stringify(selectorOf(key))}${saved.includes(key) ? ', which ENDS its backups' : ''}, or ${otherWayOf(key)}`,
     ...(!saved.includes(key) && {
       amendment: {
         ...adding('--standby-exclude', selectorOf(key)),
+        ...(isIncluded(key) && { drop: [{ option: '--standby-include', value: selectorOf(key) }] }),
         caveat: `the standby takes over without ${itemText(key)}, and backups omit it`,
       },
     }),

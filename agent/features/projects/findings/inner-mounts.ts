@@ -1,0 +1,23 @@
+import { innerMountsText } from '../../../../providers/projects/data/standby/inner-mounts.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { readOrEmpty } from '../../../../runtime/read.ts'
+import type { Finding } from '../../../findings/finding.ts'
+import { finding } from './codes.ts'
+import { titleOf, withNames } from './rules/with-names.ts'
+
+/** Reports the file systems that are mounted into the pools of which this host is the holder. */
+export function innerMountFindings(node: string, projects: Iterable<Project>): Finding[] {
+  const held = [...projects].filter(isPooled).filter((project) => dataHolderOf(project) === node)
+  const mountinfo = held.length === 0 ? '' : readOrEmpty('/proc/self/mountinfo')
+  return held.flatMap((project) => {
+    const names = innerMountsText(project.standby.pool, mountinfo)
+    if (names === null) return []
+    const seen = `the standby and the backups of ${titleOf(project)} lack the files at ${names}, since ${node} has another file system mounted there`
+    return withNames(
+      finding('project-mount-in-pool', { node, subject: project.name, seen }),
+      projectOf(project),
+    )
+  })
+}
