@@ -2,6 +2,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { conventionProblems } from './conventions.ts'
+import { deletionProblems } from './deletions.ts'
 import { importProblems } from './imports.ts'
 import { quotedMessageProblems, quotedTestProblems } from './quotes.ts'
 
@@ -15,6 +16,7 @@ const pages = readAll('docs/**/*.md')
 const problems = [
   ...importProblems(sources),
   ...conventionProblems(sources),
+  ...deletionProblems(sources),
   ...quotedMessageProblems(pages, sources),
   ...quotedTestProblems(pages, readAll('test/**/*.ts')),
 ]

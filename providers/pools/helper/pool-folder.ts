@@ -178,7 +178,8 @@ export class PoolFolder {
       await allocations.run(() => {
         if (bytes <= spareBytes()) return this.#unfinished.format(bytes, needsLargeNodes)
         const lack = `the pool needs ${bytes / MIB} MiB, and the disk of ${this.#hostRoot} can spare ${spareBytes() / MIB} MiB`
-        throw new PoolError('POOL_NO_ROOM', `${lack}; free some room there`)
+        const remedy = '`sudo constellation projects data --delete trash` frees that of deleted data'
+        throw new PoolError('POOL_NO_ROOM', `${lack}; free some room there: ${remedy}`)
       })
       await flush(UNFINISHED)
       await this.#moveIn(UNFINISHED, name)

@@ -6,7 +6,7 @@ import type { MoveHelpers } from './move/helpers.ts'
 import type { MoveAttempt, MoveSteps } from './move/steps.ts'
 import type { NameHelper } from './names/helper.ts'
 import type { Storage } from './storage.ts'
-import type { HostTrash } from './trash/entries.ts'
+import type { TrashAges } from './trash/ages.ts'
 
 /** What the code that manages projects' data needs of this host. */
 export interface DataHost {
@@ -33,6 +33,14 @@ export interface DataHost {
   readonly restores: () => HostRestores
   /** `get` loads them, and `peek` returns null until then. Without them, a move copies only after the project has stopped. */
   readonly moveHelpers?: { get(): MoveHelpers; peek(): MoveHelpers | null }
+}
+
+/** What a host needs to have a trash. */
+export interface HostTrash {
+  readonly helper: () => NameHelper
+  readonly ages: TrashAges
+  /** Returns the project to which a record belongs or has belonged. */
+  readonly projectOf: (record: string) => string
 }
 
 /** The user's names that could not be made to lead to the live data, by project. An entry may outlast the project's stay on this host. */

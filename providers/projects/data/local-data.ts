@@ -7,6 +7,7 @@ import { modeOf } from '../model/mode.ts'
 import { hasPools, isPooled } from '../model/pooled.ts'
 import type { DataPlace, Home, Project } from '../model/project.ts'
 import { versionOf } from '../model/record.ts'
+import { TRASH_HINT } from '../model/trash.ts'
 import type { Bundle, DataItem, FileOwner, Version } from '../model/version.ts'
 import { noteReplacedPools } from './account/notes.ts'
 import { dataChanges } from './changes.ts'
@@ -151,7 +152,7 @@ export class LocalData implements RunnerData {
     signal: AbortSignal,
   ): Promise<string | null> {
     const isFull = isPooled(project) && this.#standbys().keeperOf(project).pool.space?.pressure === 'full'
-    if (isFull) return 'its pool is full, and the disk has no room for it to grow'
+    if (isFull) return `its pool is full, and the disk has no room for it to grow (${TRASH_HINT})`
     return whatHostLacks(this.#host, project, version, devices, signal)
   }
 

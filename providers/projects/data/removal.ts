@@ -2,6 +2,7 @@ import { posix } from 'node:path'
 import { ownLinkTo } from '../../restic/name-changes.ts'
 import { splitKey } from '../model/data-keys.ts'
 import type { DataPlace, Project } from '../model/project.ts'
+import { isVerification } from '../model/record.ts'
 import { type AccountPlace, accountPlaceText, placeId } from './account/account.ts'
 import { inventoryOf } from './account/inventory.ts'
 import { accountOf } from './account/verdicts.ts'
@@ -32,10 +33,15 @@ export async function removeData(host: DataHost, project: Project, signal: Abort
     return
   }
   const inventory = await inventoryOf(host, { name, record: project }, [], signal)
-  const { trashPlace } = await import('./trash/places.ts')
+  const { deleteScratch, trashPlace } = await import('./trash/places.ts')
   const entries = accountOf({ name, record: project, inventories: [inventory], silent: [], lacking: [] })
   for (const { id, place, state, sparedBecause } of entries) {
     if ('pool' in place || !isListed(project, node, place)) continue
+    // No user has had the data of a verification, and their backup stays.
+    if (isVerification(project) && sparedBecause === null && (state === 'live' || state === 'incoming')) {
+      await deleteScratch(host, name, place, signal)
+      continue
+    }
     const { keys = [] } = inventory.places.find((each) => placeId(node, each.place) === id) ?? {}
     const why =
       sparedBecause ?? (await trashPlace(host, name, { place, keys, wasLive: state === 'live' }, signal))

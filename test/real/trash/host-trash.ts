@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { pino } from 'pino'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
+import type { HostTrash } from '../../../providers/projects/data/data-host.ts'
 import { NameHelper } from '../../../providers/projects/data/names/helper.ts'
 import { TrashAges } from '../../../providers/projects/data/trash/ages.ts'
-import type { HostTrash } from '../../../providers/projects/data/trash/entries.ts'
 import { type Clock, systemClock } from '../../../runtime/clock.ts'
 import type { RealEngine } from '../docker/engine.ts'
 

@@ -141,6 +141,14 @@ t.test('volumes and folders are renamed, outlast a prune, and come back', { time
   )
 })
 
+t.test('the copy that has verified a backup takes no room afterwards', { timeout: 100_000 }, async (t) => {
+  const { host, data, entries } = hostOf('plain')
+  const copy = projectOf('proof', { ...(await shapeOf({ web: ['db:/db'] })), isolation: 'verification' })
+  const places = await data.open(copy, copy.versions[0], signal)
+  await data.remove({ ...copy, homes: [{ node: 'plain', places }], wanted: 'removed-with-data' }, signal)
+  t.same([await host.storage.has(places['volume:db'], signal), await entries('proof')], [false, []])
+})
+
 for (const disk of ['image', 'btrfs'])
   t.test(`snapshots and pools come back, on ${disk}`, { timeout: 200_000 }, async (t) => {
     if (disk === 'btrfs') await site.addDisk(disk, 'btrfs', '2G')

@@ -103,6 +103,7 @@ function withoutStandby(change: DeployChange): SurvivalVerdict {
 function releaseLines({ next, hosts }: DeployChange): string[] {
   return [
     'the pools on all hosts are then deleted, with all snapshots',
+    'a host that has a trash keeps its pool there for seven days, so that room is not free yet',
     ...excludedOf(next).map(({ key }) => `moves and backups omit ${itemText(key)} until the next deploy`),
     ...(next.standby?.includes ?? []).map((path) =>
       !path.startsWith('/')

@@ -79,7 +79,9 @@ function lacksOf(groups: readonly Project[], node: string, hasBackups: boolean):
   return [
     ...named(others, (list) => `the copies on ${list}, which are removed`),
     ...(isPooled(main)
-      ? ['the standby and the snapshots, which are deleted once the data have left the pool']
+      ? [
+          'the standby and the snapshots, which are deleted once the data have left the pool; a host with a trash keeps them there for seven days',
+        ]
       : []),
     ...(hasBackups
       ? [

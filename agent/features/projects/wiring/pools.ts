@@ -7,6 +7,7 @@ import type {
 import type { PoolStatus } from '../../../../providers/projects/data/standby/status.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { type DataPlace, type Home, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
+import { TRASH_HINT } from '../../../../providers/projects/model/trash.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -62,7 +63,7 @@ export class ClusterPools {
       else if (answer.freeBytes < needed)
         obstacles.set(
           node,
-          `${node} has ${sizeText(answer.freeBytes)} free for a pool, and needs ${sizeText(needed)}; make room there, or set projects.data_dir to a larger disk${dataBytes > 0 ? ', or leave a media library out with --standby-exclude' : ''}`,
+          `${node} has ${sizeText(answer.freeBytes)} free for a pool, and needs ${sizeText(needed)}; make room there (${TRASH_HINT}), or set projects.data_dir to a larger disk${dataBytes > 0 ? ', or leave a media library out with --standby-exclude' : ''}`,
         )
     }
     return { dataBytes, support, obstacles }

@@ -10,6 +10,7 @@ import { readIndex } from '../../data/standby/layout.ts'
 import { demandSameVolumes } from '../../data/witnesses.ts'
 import { dataHolderOf, epochOf, type PooledProject } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
+import { TRASH_HINT } from '../../model/trash.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { BackupHost } from '../backup-host.ts'
 
@@ -64,7 +65,9 @@ export async function withSnapshotPlaces(
       snapshot,
     )
     if (!(await pool.alone(signal, () => pool.find(snapshot))))
-      throw refused(`${host.node} had to delete the snapshot while it was read; make room on its disk`)
+      throw refused(
+        `${host.node} had to delete the snapshot while it was read; make room on its disk: ${TRASH_HINT}`,
+      )
   } finally {
     pool.backedUp = null
   }

@@ -1,5 +1,6 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import type { DataPlace } from '../../model/project.ts'
+import { TRASH_HINT } from '../../model/trash.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import type { DataHost } from '../data-host.ts'
 import { mountPointOf, mountPoints, roomAt } from '../file-systems.ts'
@@ -45,7 +46,7 @@ export async function roomCheckOf(
       needed.set(room.device, sum)
       if (sum > room.bytes)
         throw refusal(
-          `${node} has ${sizeText(room.bytes)} free for ${placeText(place)}, and needs at least ${sizeText(sum)}. Make room there`,
+          `${node} has ${sizeText(room.bytes)} free for ${placeText(place)}, and needs at least ${sizeText(sum)}. Make room there: ${TRASH_HINT}`,
         )
     }
   }

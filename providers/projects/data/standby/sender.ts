@@ -6,6 +6,7 @@ import { ProjectError } from '../../model/errors.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { ROUND_MS } from '../../model/standby.ts'
+import { TRASH_HINT } from '../../model/trash.ts'
 import { requirePoolUnused } from '../account/users.ts'
 import type { Wire } from '../move/wire.ts'
 import type { Cycles } from './cycles.ts'
@@ -156,7 +157,7 @@ async function offerOf(
   }
   // A switchover is a way to get off a full disk.
   if (pool.space?.pressure === 'full' && project.move === null)
-    throw new ProjectError('PRJ_FAILED', `${node} has no room for a snapshot`)
+    throw new ProjectError('PRJ_FAILED', `${node} has no room for a snapshot; ${TRASH_HINT}`)
   const name =
     wants === undefined ? await pool.present(project, epoch, signal, round) : pool.find(wants)?.name
   if (name === undefined) throw new ProjectError('PRJ_FAILED', `${node} no longer has that snapshot`)

@@ -16,18 +16,8 @@ import { posix } from 'node:path'
 import { TRASH_FOLDER, type TrashNote } from '../../../restic/trash-note.ts'
 import { ProjectError } from '../../model/errors.ts'
 import type { AccountPlace } from '../account/account.ts'
-import type { DataHost } from '../data-host.ts'
+import type { DataHost, HostTrash } from '../data-host.ts'
 import type { UsedMark } from '../marks.ts'
-import type { NameHelper } from '../names/helper.ts'
-import type { TrashAges } from './ages.ts'
-
-/** What a host needs to have a trash. */
-export interface HostTrash {
-  readonly helper: () => NameHelper
-  readonly ages: TrashAges
-  /** Returns the project to which a record belongs or has belonged. */
-  readonly projectOf: (record: string) => string
-}
 
 /** A volume, folder, pool or snapshot in the trash, as its note describes it. */
 export interface TrashEntry extends TrashNote {

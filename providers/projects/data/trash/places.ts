@@ -5,10 +5,10 @@ import type Docker from 'dockerode'
 import type { DataPlace } from '../../model/project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { usersOf, userText } from '../account/users.ts'
-import type { DataHost } from '../data-host.ts'
+import type { DataHost, HostTrash } from '../data-host.ts'
 import type { UsedMark } from '../marks.ts'
 import { holds, placeText } from '../places.ts'
-import { beginEntry, type HostTrash, NO_TRASH, type TrashEntry, trashOn } from './entries.ts'
+import { beginEntry, NO_TRASH, type TrashEntry, trashOn } from './entries.ts'
 
 /** A place that is to go to the trash. */
 export interface DoomedPlace extends Pick<TrashEntry, 'keys' | 'wasLive'> {

@@ -4,9 +4,21 @@
  */
 
 import { posix } from 'node:path'
+import type { Pool, Pools } from '../../../pools/pool.ts'
 import { trashedPoolFolder } from '../../../pools/protocol.ts'
-import type { ProjectPool } from '../standby/project-pool.ts'
+import type { DataHost } from '../data-host.ts'
 import { beginEntry, requireTrash, type TrashEntry } from './entries.ts'
+
+/** What the trash needs of a `ProjectPool`. */
+interface TrashablePool {
+  readonly name: string
+  readonly record: string
+  readonly host: DataHost & { readonly pools: Pools }
+  readonly files: Pool
+  readonly trashed: readonly string[]
+  find(snapshot: string): object | undefined
+  renameSnapshot(name: string, to: string, signal: AbortSignal): Promise<void>
+}
 
 /** No release takes this for the name of a snapshot, so nothing thins, sends or restores it. The digit sorts it before all others. */
 const TRASHED_SNAPSHOT = /^0-trash\.[0-9a-f]+\.(.+)$/
@@ -17,7 +29,11 @@ export function isTrashedSnapshot(name: string): boolean {
 }
 
 /** Renames a snapshot into the trash. Its files can still be read there. */
-export async function trashSnapshot(pool: ProjectPool, snapshot: string, signal: AbortSignal): Promise<void> {
+export async function trashSnapshot(
+  pool: TrashablePool,
+  snapshot: string,
+  signal: AbortSignal,
+): Promise<void> {
   if (pool.find(snapshot) === undefined) return
   const pathOf = (id: string): string => posix.join(pool.files.path, 'snapshots', `0-trash.${id}.${snapshot}`)
   const { path } = await noteOf(pool, { from: { pool: pool.name, snapshot }, wasLive: false }, pathOf, signal)
@@ -25,7 +41,7 @@ export async function trashSnapshot(pool: ProjectPool, snapshot: string, signal:
 }
 
 /** Renames a pool that nothing uses into the trash. Its snapshots that are in the trash become a part of it again. */
-export async function trashPool(pool: ProjectPool, wasLive: boolean, signal: AbortSignal): Promise<void> {
+export async function trashPool(pool: TrashablePool, wasLive: boolean, signal: AbortSignal): Promise<void> {
   const pathOf = (id: string): string => posix.resolve(pool.files.path, '../..', trashedPoolFolder(id))
   const { id } = await noteOf(pool, { from: { pool: pool.name }, wasLive }, pathOf, signal)
   for (const name of pool.trashed) {
@@ -36,7 +52,7 @@ export async function trashPool(pool: ProjectPool, wasLive: boolean, signal: Abo
 }
 
 async function noteOf(
-  { host, record }: ProjectPool,
+  { host, record }: TrashablePool,
   fields: Pick<TrashEntry, 'from' | 'wasLive'>,
   pathOf: (id: string) => string,
   signal: AbortSignal,

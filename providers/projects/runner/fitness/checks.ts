@@ -1,6 +1,7 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { addressInForce } from '../../model/own-address.ts'
+import { TRASH_HINT } from '../../model/trash.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { whichExternalLacks } from '../networks/networks.ts'
 import type { VersionPlan } from '../plan/plan.ts'
@@ -47,7 +48,9 @@ export const CHECKS: readonly Check[] = [
 
 async function room({ host, signal }: CheckSubject): Promise<string | null> {
   const bytes = (await host.freeBytes(signal)) ?? FREE_BYTES_MIN
-  return bytes < FREE_BYTES_MIN ? `Docker's disk has less than ${sizeText(FREE_BYTES_MIN)} free` : null
+  return bytes < FREE_BYTES_MIN
+    ? `Docker's disk has less than ${sizeText(FREE_BYTES_MIN)} free (${TRASH_HINT})`
+    : null
 }
 
 async function images({ context, plan: { version }, onRepair, signal }: CheckSubject): Promise<null> {
