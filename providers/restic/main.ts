@@ -1,6 +1,7 @@
 /* The program of the helper containers, which work on the files of the host as root. It loads no library, so that it starts fast. */
 
 import { encodeError } from './errors.ts'
+import { examineNames } from './helper/contents.ts'
 import { compareFiles, editFiles } from './helper/edits.ts'
 import { findImmovablePaths, identifyFiles } from './helper/immovable.ts'
 import { listStored } from './helper/listing.ts'
@@ -22,7 +23,7 @@ import {
 const TASKS = {
   ...{ noteInTrash, noteGroupInTrash, moveToTrash, listTrash, takeFromTrash, eraseInTrash, forgetInTrash },
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
-  ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames },
+  ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames, examineNames },
   ...{ findImmovablePaths, identifyFiles },
   ...{ surveyParts, lookAt, putInPlace, listStored, compareFiles, editFiles },
 }

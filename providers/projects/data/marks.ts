@@ -142,6 +142,26 @@ export interface CopyMark {
   readonly rejoins?: DataLocations
 }
 
+/** The places that a move or a conversion has copied from this host (`account/proofs.ts`). */
+export interface ProofMark {
+  /** Of the move. */
+  readonly id: string
+  /** Empty, since a place is known by its digest wherever it lies. */
+  readonly places: DataLocations
+  /** The `PlaceContents.digest` of each as it was copied, by its `identity`. Null if it had changed before a digest was taken. */
+  readonly digests: Readonly<Record<string, string | null>>
+}
+
+/** What this host knows about a move that copies its data, until that becomes a `ProofMark`. */
+export interface Copying {
+  /** Of the move. */
+  readonly id: string
+  /** The places that are copied, by their `PlaceContents.identity`. */
+  readonly sources: ReadonlyMap<string, DataPlace>
+  /** When the last pass began: by the time of day, which files have too, and by `performance.now`. */
+  readonly lastPass?: { readonly wallMs: number; readonly steadyMs: number }
+}
+
 /** `ready`: all data are written. `switched`: the record has named them, so the swaps may have begun. */
 export const RESTORE_STATES = ['writing', 'ready', 'switched'] as const
 
@@ -180,6 +200,7 @@ export interface ProjectMarks {
   readonly shown: ShownMark | null
   readonly copies: readonly CopyMark[]
   readonly notes: readonly NoteMark[]
+  readonly proofs: readonly ProofMark[]
   /** In the order of their states. */
   readonly restores: readonly RestoreMark[]
 }
@@ -195,6 +216,7 @@ type Mark =
   | CopyMark
   | RestoreMark
   | NoteMark
+  | ProofMark
 type MarkName =
   | 'used'
   | 'known'
@@ -206,6 +228,7 @@ type MarkName =
   | `renamed-${string}`
   | `copy-${string}`
   | `note-${string}`
+  | `proof-${string}`
   | `restore-${string}`
 
 /** No project has a dot in its name. */
@@ -217,6 +240,8 @@ const MARK_BYTES_MAX = 1024 * 1024
  * the agent's own folder and `docker system prune`. All methods throw DockerError.
  */
 export class DataMarks {
+  /** By project, oldest first. They are only in memory, because writing a mark would lengthen the downtime. */
+  readonly copyings = new Map<string, readonly Copying[]>()
   readonly #storage: Storage
   readonly #dataDir: () => string
   readonly #queues = new Map<string, SerialQueue>()
@@ -260,6 +285,7 @@ export class DataMarks {
       shown: named<ShownMark>('shown.')[0] ?? null,
       copies: named<CopyMark>('copy-'),
       notes: named<NoteMark>('note-'),
+      proofs: named<ProofMark>('proof-'),
       restores: RESTORE_STATES.flatMap((state) =>
         named<RestoreMark>('restore-').filter((mark) => mark.state === state),
       ),
