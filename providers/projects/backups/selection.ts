@@ -2,10 +2,9 @@
 
 import { posix } from 'node:path'
 import { expressionOf, isLeftOut, literal } from '../../restic/patterns.ts'
-import { serviceOf } from '../data/changes.ts'
 import { pathInPool } from '../data/standby/layout.ts'
 import type { BackupPolicy, DatabaseDump, ServerFiles } from '../model/backups/policy.ts'
-import { splitKey } from '../model/data-keys.ts'
+import { serviceOf, splitKey } from '../model/data-keys.ts'
 import type { Home } from '../model/project.ts'
 import type { ProjectShape } from '../model/version.ts'
 import { serverScriptsOf } from '../runner/dumps/recipes.ts'

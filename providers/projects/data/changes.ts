@@ -1,10 +1,14 @@
-import { itemText, splitKey } from '../model/data-keys.ts'
+/* Judges what a new version does to the data of a project. `sight.ts` finds the paths at which a service would see something else. */
+
+import { posix } from 'node:path'
+import { areOverlapping, itemText, serviceOf, splitKey } from '../model/data-keys.ts'
 import type { Project } from '../model/project.ts'
 import { recordsAtHomes, versionOf } from '../model/record.ts'
 import type { DataItem, ProjectShape, Version } from '../model/version.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import { type DataHistory, type DataOrigin, firstKeyOf, historyOf, namesOf, originsOf } from './origins.ts'
 import { type DataLocations, nestedPlace } from './places.ts'
+import { type Layout, type Sight, type SightChange, sightChanges } from './sight.ts'
 
 /** Something that the plan of a deploy says. */
 export interface DataRemark {
@@ -13,14 +17,20 @@ export interface DataRemark {
   readonly remedy: string
 }
 
-export interface DataChanges {
-  /** A service would find an empty place where it had its data. */
-  readonly refusals: readonly DataRemark[]
-  /** Data that are new, mounted elsewhere, or no longer used. */
-  readonly notes: readonly DataRemark[]
+/** Data that a service would no longer see. They stay on their host. */
+export interface DataLoss {
+  readonly service: string
+  readonly message: string
 }
 
-type Layout = Pick<ProjectShape, 'services' | 'data'>
+export interface DataChanges {
+  /** A service would go on with other data, or with empty ones, in the place of its own. */
+  readonly refusals: readonly DataRemark[]
+  /** A user may mean these, and must confirm them. Empty if there are refusals. */
+  readonly losses: readonly DataLoss[]
+  /** Data that are new, or no longer used. */
+  readonly notes: readonly DataRemark[]
+}
 
 const ANEW = 'to go on without the old data, remove the project, which keeps them, and deploy it again'
 
@@ -41,11 +51,6 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
   const continues = (old: DataItem, item: DataItem): boolean =>
     goesOn(old, item, origins.get(item.key) as DataOrigin, places)
   const dropped = had.filter((old) => !after.data.some((item) => continues(old, item)))
-  // Whoever stops calling data disposable wants to keep them. An unnamed volume has no name by which a new key could do that.
-  const declared = before.data.filter(
-    ({ key, scope }) =>
-      scope === 'shared' || scope === 'excluded' || (scope === 'disposable' && serviceOf(key) === ''),
-  )
   const entering = after.data.filter(
     (item) => item.scope === 'local' && !before.data.some((old) => continues(old, item)),
   )
@@ -55,25 +60,29 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
   const refuse = (message: string, remedy: string) =>
     refusals.push({ where: null, message, remedy: `${remedy}; ${ANEW}` })
   const note = (message: string, remedy: string) => notes.push({ where: null, message, remedy })
+  const displace = (item: DataItem, old: DataItem) => {
+    const isNew = origins.get(item.key)?.kind === 'new'
+    refuse(
+      `${itemText(item.key)} would take the place of ${itemText(old.key)}, ${isNew ? 'without its data' : 'with the data that an earlier version has left in it'}`,
+      keepText(old.key) + (isNew && item.volume ? renameText(old.key, history) : ''),
+    )
+  }
+  const changes = sightChanges(withImageItems(before, places), withImageItems(after, places, before), history)
+  const replacing = changes.filter(isReplacing)
 
   for (const item of entering) {
     const isNear = (old: DataItem) =>
       old.services.some((service) => item.services.includes(service) || !has(after, service)) ||
-      usesOf(before, old).some(({ target }) => usesOf(after, item).some((use) => use.target === target))
-    const isInstead = (old: DataItem) =>
-      usesOf(before, old).some((was) => usesOf(after, item).some((use) => use.at === was.at))
+      targetsOf(before, old).some((target) => targetsOf(after, item).includes(target))
     const isNew = added.includes(item)
-    const old = [...had, ...declared].find(isInstead) ?? (isNew ? dropped.find(isNear) : undefined)
+    const instead = replacing.find(({ is }) => is?.item?.key === item.key)?.was.item
+    const old = instead ?? (isNew ? dropped.find(isNear) : undefined)
     if (isNew && nestedPlace(item.key, places) === 'scattered')
       refuse(
         `${itemText(item.key)} would lack the data of the folders within it`,
         'bind those one by one, as before',
       )
-    else if (old !== undefined && old.key !== item.key)
-      refuse(
-        `${itemText(item.key)} would take the place of ${itemText(old.key)}, ${isNew ? 'without its data' : 'with the data that an earlier version has left in it'}`,
-        keepText(old.key) + (isNew && item.volume ? renameText(old.key, history) : ''),
-      )
+    else if (old !== undefined && old.key !== item.key) displace(item, old)
     else if (!isNew && serviceOf(item.key) === '')
       note(`${itemText(item.key)} is used again, with the data that it had`, 'nothing to do if that is meant')
     else if (
@@ -84,6 +93,14 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
     )
       note(`${itemText(item.key)} is new, and begins empty`, 'nothing to do if that is meant')
   }
+  for (const change of changes.filter(({ is }) => !entering.some(({ key }) => key === is?.item?.key)))
+    if (isReplacing(change)) refuse(changeText(change), `mount ${sightText(change.was)} there, as before`)
+  // No plan may have shown this, since it may not know the image. So nobody can confirm it.
+  for (const change of changes.filter((each) => isCoveredByImage(each)))
+    refuse(
+      changeText(change),
+      `mount ${sightText(change.was)} at that path, or add the path to the "volumes" of the service to begin empty there`,
+    )
   for (const item of after.data.filter(({ scope }) => scope === 'local' || scope === 'excluded')) {
     const name = item.volume?.name
     const isKnown = origins.get(item.key)?.key === item.key && origins.get(item.key)?.kind !== 'new'
@@ -96,10 +113,6 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
   for (const old of had) {
     const item = after.data.find(({ key }) => key === old.key)
     if (item === undefined) continue
-    const [was, is] = [usesOf(before, old), usesOf(after, item)]
-    const moved = was.find(
-      ({ at, service }) => !is.some((use) => use.at === at) && is.some((use) => use.service === service),
-    )
     if (item.scope === 'disposable' && serviceOf(item.key) !== '')
       note(
         `${itemText(old.key)} is now disposable, so it begins empty in each new container`,
@@ -109,11 +122,6 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
       note(
         `${itemText(old.key)} is now ${item.scope}, but nothing copies its data to other hosts`,
         'copy what they need yourself',
-      )
-    else if (moved !== undefined)
-      note(
-        `${itemText(old.key)} is no longer mounted at ${JSON.stringify(moved.at)}`,
-        'make sure that the service looks for its data at the new path',
       )
   }
   for (const old of dropped) {
@@ -136,19 +144,85 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
       )
     else note(`${itemText(old.key)} is no longer used`, 'its data stay on their host')
   }
-  return { refusals, notes }
+  const hidden = changes.filter(({ was }) => was.item.scope !== 'disposable' && refusals.length === 0)
+  return {
+    refusals,
+    losses: hidden.map((change) => ({ service: change.service, message: changeText(change) })),
+    notes,
+  }
 }
 
-/** Returns why a project cannot go back to a version with its present data; null if it can. */
-export function refusalOfRollback(project: Project, version: Version): DataRemark | null {
-  const refusals = recordsAtHomes({ ...project, versions: [...project.versions, version] }).flatMap(
-    (each) => {
-      const [before, { shape } = version] = [versionOf(each, each.current), each.versions.at(-1)]
-      const history = historyOf({ ...each, versions: each.versions.slice(0, -1) })
-      return before ? dataChanges(before.shape, shape, history).refusals : []
-    },
+/**
+ * Returns what going back to a version does to the present data of a project.
+ * @param shapeOf may add details to the shape of a version
+ */
+export function changesOfRollback(
+  project: Project,
+  version: Version,
+  shapeOf = ({ shape }: Version): ProjectShape => shape,
+): Pick<DataChanges, 'refusals' | 'losses'> {
+  const versions = [...project.versions, version].map((each) => ({ ...each, shape: shapeOf(each) }))
+  const all = recordsAtHomes({ ...project, versions }).flatMap((each) => {
+    const [before, { shape } = version] = [versionOf(each, each.current), each.versions.at(-1)]
+    const history = historyOf({ ...each, versions: each.versions.slice(0, -1) })
+    return before ? dataChanges(before.shape, shape, history) : []
+  })
+  return { refusals: all.flatMap(({ refusals }) => refusals), losses: all.flatMap(({ losses }) => losses) }
+}
+
+/** Tells whether other local data are mounted at the very path of some data. The service would start on them as if they were its own. */
+function isReplacing({ path, was, is }: SightChange): boolean {
+  if (is?.item?.scope !== 'local' || was.target !== path || is.target !== path) return false
+  // Whoever stops calling data disposable wants to keep them. An unnamed volume has no name by which a new key could do that.
+  const { key, scope } = was.item
+  return scope !== 'disposable' || (serviceOf(key) === '' && !areOverlapping(key, is.item.key))
+}
+
+/** Tells whether a new `VOLUME` of the image lies over a part of some data. */
+function isCoveredByImage({ path, was, is }: SightChange): boolean {
+  const isKept = was.item.scope !== 'disposable'
+  return (
+    isKept &&
+    is?.isOfImage === true &&
+    is.item?.scope === 'local' &&
+    was.target !== path &&
+    is.target === path
   )
-  return refusals[0] ?? null
+}
+
+/**
+ * Adds the unnamed volumes that a host has although the layout lacks them, because their image is unknown.
+ * @param earlier the layout of the running version. What that lists is known, and is not added
+ */
+function withImageItems(layout: Layout, places: DataLocations, earlier = layout): Layout {
+  const unknown = Object.keys(places).filter(
+    (key) =>
+      has(earlier, serviceOf(key)) &&
+      !covers(earlier, key) &&
+      ![...layout.data, ...earlier.data].some((item) => item.key === key),
+  )
+  const items = unknown.map((key): DataItem => ({ key, scope: 'local', services: [serviceOf(key)] }))
+  return { ...layout, data: [...layout.data, ...items] }
+}
+
+function changeText({ service, path, was, is }: SightChange): string {
+  const isPart = was.target !== path
+  const other =
+    is === null
+      ? 'nothing is mounted there'
+      : is.item === undefined
+        ? 'it gets memory or shipped files there'
+        : is.item.key === was.item.key && is.subpath === was.subpath
+          ? 'that begins empty in each new container'
+          : `it gets ${sightText(is)} there`
+  return `at ${JSON.stringify(path)}, the service "${service}" no longer sees ${isPart ? 'any files of ' : ''}${sightText(was)}: ${other}`
+}
+
+/** Such as `the folder "data/db"`, or `"db" in the volume "all"`. */
+function sightText({ item, subpath }: Sight): string {
+  const { kind, rest } = splitKey(item?.key ?? '')
+  if (kind === 'folder' || kind === 'path') return itemText(`${kind}:${posix.join(rest, subpath)}`)
+  return `${subpath === '' ? '' : `${JSON.stringify(subpath)} in `}${itemText(item?.key ?? '')}`
 }
 
 function keepText(key: string): string {
@@ -171,17 +245,11 @@ function goesOn(old: DataItem, item: DataItem, { key }: DataOrigin, places: Data
   return pathBelow(was.rest, is.rest) !== null || pathBelow(is.rest, was.rest) !== null
 }
 
-/** Where an item is mounted. `at` is `SERVICE:/TARGET`. */
-function usesOf(
-  { services }: Layout,
-  { key }: DataItem,
-): readonly Record<'service' | 'target' | 'at', string>[] {
-  const { kind, rest } = splitKey(key)
-  if (kind === 'anonymous') return [{ service: serviceOf(key), target: splitKey(rest).rest, at: rest }]
-  return services.flatMap(({ name, mounts = [] }) =>
-    mounts
-      .filter((mount) => mount.key === key)
-      .map(({ target }) => ({ service: name, target, at: `${name}:${target}` })),
+/** The paths at which any service has an item. */
+function targetsOf({ services }: Layout, { key }: DataItem): readonly string[] {
+  if (serviceOf(key) !== '') return [splitKey(splitKey(key).rest).rest]
+  return services.flatMap(({ mounts = [] }) =>
+    mounts.flatMap((mount) => (mount.key === key ? mount.target : [])),
   )
 }
 
@@ -189,11 +257,6 @@ function usesOf(
 function covers(layout: Layout, key: string): boolean {
   const service = serviceOf(key)
   return has(layout, service)?.mounts?.some(({ target }) => key === `anonymous:${service}:${target}`) ?? false
-}
-
-/** The service that an anonymous volume belongs to; "" for other items. */
-export function serviceOf(key: string): string {
-  return key.startsWith('anonymous:') ? splitKey(splitKey(key).rest).kind : ''
 }
 
 function has({ services }: Layout, service: string): ProjectShape['services'][number] | undefined {

@@ -1,10 +1,10 @@
 /* Where a host has the data of an item that becomes disposable, or stops being disposable or shared. */
 
 import { COMPOSE_LABELS } from '../../docker/labels/compose-labels.ts'
+import { serviceOf } from '../model/data-keys.ts'
 import { type DataPlace, LABELS } from '../model/project.ts'
 import type { DataItem } from '../model/version.ts'
 import { tidy } from '../spec/mounts.ts'
-import { serviceOf } from './changes.ts'
 import type { DataHost } from './data-host.ts'
 import { leftMarkOf, type ProjectMarks } from './marks.ts'
 import { composeNamesOf, type DataHistory, originsOf } from './origins.ts'

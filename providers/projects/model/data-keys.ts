@@ -6,6 +6,11 @@ export function splitKey(key: string): { readonly kind: string; readonly rest: s
   return { kind: key.slice(0, colon), rest: key.slice(colon + 1) }
 }
 
+/** Returns the service that an anonymous volume belongs to; "" for other items. */
+export function serviceOf(key: string): string {
+  return key.startsWith('anonymous:') ? splitKey(splitKey(key).rest).kind : ''
+}
+
 /** Tells whether two keys name the same data, or one names a folder within the other. */
 export function areOverlapping(a: string, b: string): boolean {
   const isWithin = (inner: string, outer: string): boolean =>

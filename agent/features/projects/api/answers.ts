@@ -345,6 +345,9 @@ export const ProjectRollbackRequest = Type.Object(
       flag('Also restore the data from just before the deploy that replaced that version'),
     ),
     snapshot: Type.Optional(text('With withData: refuse unless this is the snapshot, as a dry run has said')),
+    acceptLosses: Type.Optional(
+      flag('Go on even if a service no longer sees some of its data. Without it, that is 422 PRJ_LOSSES'),
+    ),
     dryRun: DryRun,
   },
   exactly,

@@ -43,10 +43,6 @@ const commandsModule = onFirstUse<typeof import('../../../../providers/projects/
   import.meta,
   '../../../../providers/projects/schedule/commands.ts',
 )
-const changesModule = onFirstUse<typeof import('../../../../providers/projects/data/changes.ts')>(
-  import.meta,
-  '../../../../providers/projects/data/changes.ts',
-)
 const claimsModule = onFirstUse<typeof import('../../../../providers/projects/domains/claims.ts')>(
   import.meta,
   '../../../../providers/projects/domains/claims.ts',
@@ -64,7 +60,7 @@ const OPERATING: Readonly<Partial<Record<string, OperatingFields>>> = {
   stop: {},
   start: {},
   scale: { copies: 'any', cpu: 'any' },
-  rollback: { to: 'any', dryRun: 'any', withData: { only: false } },
+  rollback: { to: 'any', dryRun: 'any', acceptLosses: 'any', withData: { only: false } },
 }
 const RESPONSES = {
   200: {
@@ -128,13 +124,22 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
       await refresh(context, leaderCall(reply))
       const planned = rolledBack(projectAt(context, nameIn(reply.request)), context.clusterOf())
       await requireFreeAddresses(context, planned, clientSignal(reply))
-      return (project, cluster) =>
-        withAddressesNamed(rolledBack(project, cluster)).map((next) =>
+      const { rollbackDataCheck } = await import('./rollback-data.ts')
+      const requireDataSeen = await rollbackDataCheck(
+        context.store,
+        [planned].flat(),
+        body.acceptLosses === true,
+      )
+      return (project, cluster) => {
+        const records = withAddressesNamed(rolledBack(project, cluster)).map((next) =>
           followingModule().heldAt(
             requireRunnable(context, projectAt(context, next.name), next),
             next.follows && context.sources.get(next.follows.source)?.revisions.at(-1),
           ),
         )
+        requireDataSeen(records)
+        return records
+      }
     },
   )
   add(
@@ -317,8 +322,6 @@ function requireRunnable({ store, sources }: ProjectsContext, old: Project, next
       'PRJ_REFUSED',
       `that version mounts the source "${gone}", which is gone; add it again`,
     )
-  // A rollback with data replaces the data that these checks protect.
-  if (next.move === null) refuseIf(changesModule().refusalOfRollback(old, version))
   return next
 }
 

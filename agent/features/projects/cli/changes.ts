@@ -1,7 +1,10 @@
 import { itemText, selectorOf } from '../../../../providers/projects/model/data-keys.ts'
 import { externalVolumeInPool } from '../../../../providers/projects/model/pool-contents.ts'
 import type { Placement } from '../../../../providers/projects/model/project.ts'
+import { adviceOf } from '../../../../runtime/errors.ts'
+import { fieldsOf } from '../../../../runtime/json.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
+import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
@@ -86,14 +89,21 @@ function portsLeftBehind(project: ProjectDetail, record: string): readonly strin
   )
 }
 
-/** `projects rollback`. */
-export function runRollback(
+/** `projects rollback`. It asks first if a service would no longer see some of its data. */
+export async function runRollback(
   io: CliIo,
   name: string,
   to: number | undefined,
-  options: ProjectWatchOptions,
+  options: AskingOptions,
 ): Promise<void> {
-  return runChange(io, name, 'rollback', options, to === undefined ? {} : { to })
+  const request = to === undefined ? {} : { to }
+  try {
+    await runChange(io, name, 'rollback', options, request)
+  } catch (error) {
+    if (!(error instanceof CliError && fieldsOf(error.cause).code === 'PRJ_LOSSES')) throw error
+    await warnAndConfirm(io, name, options, [`warning: ${adviceOf(error).problem}.`])
+    await runChange(io, name, 'rollback', options, { ...request, acceptLosses: true })
+  }
 }
 
 /** `projects scale`. */

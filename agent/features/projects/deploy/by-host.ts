@@ -6,9 +6,10 @@ import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cl
 import { keptValues, valuesFor } from '../../../../providers/projects/schedule/host-values.ts'
 import { printable } from '../../../../providers/projects/spec/remark.ts'
 import { suggest } from '../../../../runtime/suggest.ts'
-import type { DeployPlan } from '../api/deploy/answers.ts'
+import type { DeployLoss, DeployPlan } from '../api/deploy/answers.ts'
 import { type DeployChange, dataEffects } from './effects.ts'
-import { dataRemarks } from './image-volumes.ts'
+import { detailsOf, plannedLosses } from './hidden-data.ts'
+import { dataRemarks, knownChanges } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
 import { notesOf, type PlanRemarks } from './notes.ts'
 
@@ -67,9 +68,34 @@ export function dataRemarksByHost(
   change: DeployChange,
   cluster: Cluster,
 ): PlanRemarks {
-  if (!hasDataByHost(change.next.versions)) return dataRemarks(inquiry, change)
-  const all = change.hosts.map((node) => dataRemarks(inquiry, changeOn(change, node, cluster)))
+  const all = viewsOf(inquiry, change, cluster).map((each) => dataRemarks(inquiry, each))
   return { refusals: all.flatMap(({ refusals }) => refusals), notes: all.flatMap(({ notes }) => notes) }
+}
+
+/** Returns the data that a service would no longer see on any of its hosts. */
+export function hiddenDataByHost(
+  inquiry: DeployInquiry,
+  change: DeployChange,
+  cluster: Cluster,
+): DeployLoss[] {
+  const losses = viewsOf(inquiry, change, cluster).flatMap(
+    (each) => knownChanges(inquiry, each)?.losses ?? [],
+  )
+  return plannedLosses(inquiry, losses)
+}
+
+/** Returns a deploy with the details of its mounts: once, or for each host if the data differ by host. */
+function viewsOf(inquiry: DeployInquiry, change: DeployChange, cluster: Cluster): readonly DeployChange[] {
+  const { old, version } = change
+  const details = detailsOf(inquiry, old)
+  const detailed = {
+    ...change,
+    old: old && details.ofRecord(old),
+    version: { ...version, shape: details.ofNewShape(version.shape) },
+  }
+  return hasDataByHost(change.next.versions)
+    ? change.hosts.map((node) => changeOn(detailed, node, cluster))
+    : [detailed]
 }
 
 /** As `dataEffects`. An item whose place differs by host has a row for each host. */

@@ -1,5 +1,4 @@
 import type { KvOperation } from '../../../../consensus/client.ts'
-import { serviceOf } from '../../../../providers/projects/data/changes.ts'
 import { canContinue } from '../../../../providers/projects/data/declared.ts'
 import {
   type DataOrigin,
@@ -8,7 +7,7 @@ import {
   originsOf,
 } from '../../../../providers/projects/data/origins.ts'
 import { type DataLocations, nestedPlace } from '../../../../providers/projects/data/places.ts'
-import { areOverlapping, isGeneratedName } from '../../../../providers/projects/model/data-keys.ts'
+import { areOverlapping, isGeneratedName, serviceOf } from '../../../../providers/projects/model/data-keys.ts'
 import { isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/model/project.ts'
 import { isOnAll } from '../../../../providers/projects/model/record.ts'

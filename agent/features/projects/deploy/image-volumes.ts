@@ -1,4 +1,4 @@
-import { dataChanges } from '../../../../providers/projects/data/changes.ts'
+import { type DataChanges, dataChanges } from '../../../../providers/projects/data/changes.ts'
 import { withImageVolumes } from '../../../../providers/projects/data/items.ts'
 import { historyOf } from '../../../../providers/projects/data/origins.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
@@ -26,14 +26,15 @@ export function knownItems(inquiry: DeployInquiry, version: Version): readonly D
   return withImageVolumes(version.shape, ({ name }) => declaredVolumes(inquiry, version, name) ?? [])
 }
 
-/** What a deploy does to the data of the files and of the images, and which images the plan could not look into. */
-export function dataRemarks(
+/** As `dataChanges`, with the `VOLUME`s of those services whose old and new image some host has. Undefined for a first deploy. */
+export function knownChanges(
   inquiry: DeployInquiry,
-  { old, next, version }: { readonly old: Project | null; readonly next: Project; readonly version: Version },
-): PlanRemarks {
+  { old, version }: { readonly old: Project | null; readonly version: Version },
+): DataChanges | undefined {
   const before = old === null ? undefined : versionOf(old, old.current)
+  if (old === null || before === undefined) return undefined
   const isKnown = (service: string) =>
-    [before ?? version, version].every((each) => declaredVolumes(inquiry, each, service) !== undefined)
+    [before, version].every((each) => declaredVolumes(inquiry, each, service) !== undefined)
   const layoutOf = (each: Version) => ({
     ...each.shape,
     data: withImageVolumes(
@@ -41,7 +42,16 @@ export function dataRemarks(
       ({ name }) => (isKnown(name) && declaredVolumes(inquiry, each, name)) || [],
     ),
   })
-  const changes = old && before && dataChanges(layoutOf(before), layoutOf(version), historyOf(old))
+  return dataChanges(layoutOf(before), layoutOf(version), historyOf(old))
+}
+
+/** What a deploy does to the data of the files and of the images, and which images the plan could not look into. */
+export function dataRemarks(
+  inquiry: DeployInquiry,
+  { old, next, version }: { readonly old: Project | null; readonly next: Project; readonly version: Version },
+): PlanRemarks {
+  const before = old === null ? undefined : versionOf(old, old.current)
+  const changes = knownChanges(inquiry, { old, version })
   const local = knownItems(inquiry, version).flatMap(({ key, scope }) => (scope === 'local' ? [key] : []))
   const conflict = whyNotWithData(next.rollout?.placementAfter ?? next.placement, local, version.shape)
   const unseen = version.shape.services

@@ -8,6 +8,7 @@ import type { Routing } from '../../../../providers/projects/model/routing.ts'
 import type { DistinctNames } from '../../../../providers/projects/model/version.ts'
 import { readBundle } from '../../../../providers/projects/spec/analyse.ts'
 import { type LoadedProject, type LoadedService, pathFrom } from '../../../../providers/projects/spec/load.ts'
+import { type MountDetails, mountDetailsOf } from '../../../../providers/projects/spec/mount-details.ts'
 import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
 import { Remarks } from '../../../../providers/projects/spec/remark.ts'
 import { routedFiles } from '../../../../providers/projects/spec/routes/routed-files.ts'
@@ -31,6 +32,7 @@ export interface ServiceOutline {
   /** It has `links` outside of the project's networks, or is the target of such a link. */
   readonly isLinked: boolean
   readonly replicas: number
+  readonly mountDetails: MountDetails
   /** The definitions of its networks, by key and name. A host creates a network again if its definition changes. */
   readonly networks: ReadonlyMap<string, string>
   /** How other hosts get to it. `setting`: only by a tunnel or a routable network, if the cluster has those. */
@@ -137,6 +139,7 @@ function outlineOf(
     follows,
     isLinked: linkedBy(service).length > 0 || others.some((each) => linkedBy(each).includes(service.name)),
     replicas: service.replicas,
+    mountDetails: mountDetailsOf(service, loaded),
     networks: new Map(networks.flatMap((key) => networkOf(root, key))),
     reach: reachOf(service),
   }

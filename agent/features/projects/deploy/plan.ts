@@ -22,7 +22,13 @@ import { withForwarding } from '../ports/deploying.ts'
 import { updateRemarks, withAutoUpdate } from '../updates/deploying.ts'
 import { surveyRemarks, withFirstHosts, withNewFolders } from './adoption.ts'
 import { backupGapAfter, withTargetsLast } from './backups.ts'
-import { dataEffectsByHost, dataRemarksByHost, plannedVariables, variableRemarks } from './by-host.ts'
+import {
+  dataEffectsByHost,
+  dataRemarksByHost,
+  hiddenDataByHost,
+  plannedVariables,
+  variableRemarks,
+} from './by-host.ts'
 import { hasHosts, refusalsOf } from './checks.ts'
 import { editNotes, editRefusals, plannedEdits } from './edits/remarks.ts'
 import type { DeployChange } from './effects.ts'
@@ -277,7 +283,8 @@ function factsOf(
       : [...survey.plain, ...survey.homes, inquiry.standby.found ?? []].flat().map(({ node }) => node)
   const edits = plannedEdits(inquiry)
   const survival = change && survivalOf(inquiry, change, cluster)
-  const [settings, losses] = change ? [settingChanges(change), lossesOf(inquiry, change)] : [[], []]
+  const settings = change ? settingChanges(change) : []
+  const losses = change ? [...lossesOf(inquiry, change), ...hiddenDataByHost(inquiry, change, cluster)] : []
   return {
     project: name,
     from: old?.current ?? null,

@@ -6,10 +6,13 @@ export const UNKNOWN_TOKEN = 'This token is unknown, revoked or expired.'
 /** A refusal of the agent, or with the status 0 its silence. */
 export class ApiError extends Error {
   readonly status: number
+  /** The fields of the agent's error, if it has them. `problem` is the message without its remedy. */
+  readonly fields: { readonly code?: string; readonly problem?: string }
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, fields: ApiError['fields'] = {}) {
     super(message)
     this.status = status
+    this.fields = fields
   }
 }
 
@@ -39,7 +42,8 @@ export class Api {
       throw new ApiError(0, `The agent does not answer.${doubt}`)
     }
     if (answer.ok) return answer
-    throw new ApiError(answer.status, messageOf(await answer.text()) || `HTTP status ${answer.status}`)
+    const { message, ...fields } = errorOf(await answer.text())
+    throw new ApiError(answer.status, message || `HTTP status ${answer.status}`, fields)
   }
 
   async get<T>(path: string): Promise<T> {
@@ -61,12 +65,12 @@ function isFromProxy({ status, headers }: Response): boolean {
   return status === 504 || (status === 502 && !headers.get('content-type')?.startsWith('application/json'))
 }
 
-function messageOf(body: string): string {
+function errorOf(body: string): { readonly message: string } & ApiError['fields'] {
   try {
     const { error, Errors } = JSON.parse(body)
-    return error?.message ?? Errors[0].What
+    return { ...error, message: error?.message ?? Errors[0].What }
   } catch {
-    return body.startsWith('<') ? '' : body.slice(0, 600)
+    return { message: body.startsWith('<') ? '' : body.slice(0, 600) }
   }
 }
 

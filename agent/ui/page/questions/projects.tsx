@@ -1,6 +1,6 @@
 import type { ProjectDetail, ProjectSummary, RecordDetail } from '../../../features/projects/api/answers.ts'
 import type { BackupTaskStatus } from '../../../features/projects/api/backups/answers.ts'
-import { type Api, url } from '../data/api.ts'
+import { type Api, ApiError, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
 import { placementOf } from '../data/projects.ts'
 import { Field } from '../parts/dialog.tsx'
@@ -38,7 +38,35 @@ export function rollBack(api: Api, name: string, to?: number): Question {
     title: to === undefined ? `End the update of ${name}?` : `Roll ${name} back to version ${to}?`,
     says: 'The earlier files and images run again. What the application has changed in its data stays changed.',
     verb: 'Roll back',
-    run: () => post(api, name, 'rollback', { to }).then(() => `${name} is rolling back.`),
+    run: () =>
+      post(api, name, 'rollback', { to }).then(
+        () => `${name} is rolling back.`,
+        (error) =>
+          error instanceof ApiError && error.fields.code === 'PRJ_LOSSES'
+            ? acceptLosses(api, name, to, error.fields.problem ?? error.message)
+            : Promise.reject(error),
+      ),
+  }
+}
+
+function acceptLosses(api: Api, name: string, to: number | undefined, losses: string): Question {
+  return {
+    title: `Roll ${name} back without some of its data?`,
+    says: 'The data stay on their host.',
+    verb: 'Roll back',
+    fields: (
+      <>
+        <p>{losses}</p>
+        <Field label={`To accept the losses, type ${name}`}>
+          <input name="losses" required />
+        </Field>
+      </>
+    ),
+    async run(field) {
+      if (field('losses') !== name) throw new Error(`Type ${name}. Nothing was rolled back.`)
+      await post(api, name, 'rollback', { to, acceptLosses: true })
+      return `${name} is rolling back.`
+    },
   }
 }
 

@@ -80,6 +80,17 @@ t.test('each revision is deployed once, the newest after a rollout, and none wit
   t.equal(record().placement.copies.min, 2)
 })
 
+t.test('a revision that hides data waits for a user', async (t) => {
+  const { push, follow, finish, take, change, record, findings } = await following(t)
+  await push({ 'compose.yaml': WITH_DB })
+  await follow()
+  await finish()
+  await change({ homes: [{ node: 'n1', places: { 'volume:db': { volume: 'shop_db' } } }] })
+  await take({ 'compose.yaml': WITH_DB.replace('db:/data', 'db:/other') })
+  t.match(record(), { rollout: null, current: 1 }, safety('a push starts no service without its data'))
+  t.match(findings(), [/no longer sees the volume "db".*`sudo constellation deploy --from infra/])
+})
+
 t.test('a revision changes the settings in its file, and only reports a loss', async (t) => {
   const { push, follow, finish, take, record, findings, standing } = await following(t)
   const revision = (lines: string) => ({ 'compose.yaml': withKey(WITH_DB, lines) })

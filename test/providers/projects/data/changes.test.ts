@@ -12,12 +12,16 @@ async function plan(before: File, after: File, ofImages: readonly string[] = [])
   const [old, next] = await Promise.all([shapeOf(...before), shapeOf(...after)])
   const items = [...old.data.filter(({ scope }) => scope === 'local'), ...ofImages.map((key) => ({ key }))]
   const places = Object.fromEntries(items.map((item) => [item.key, usualPlace('shop', item, '/d')]))
-  const { refusals, notes } = dataChanges(
+  const { refusals, losses, notes } = dataChanges(
     old,
     next,
     historyOf(projectOf('shop', old, { current: 1 }), places),
   )
-  return [...refusals.map(({ message }) => `no: ${message}`), ...notes.map(({ message }) => message)]
+  return [
+    ...refusals.map(({ message }) => `no: ${message}`),
+    ...losses.map(({ message }) => `ask: ${message}`),
+    ...notes.map(({ message }) => message),
+  ]
 }
 
 t.test('a service never gets an empty place where it had its data', async (t) => {
@@ -54,8 +58,9 @@ t.test('anonymous volumes belong to the name of their service', async (t) => {
 t.test('data that go on are not refused', async (t) => {
   const before: File = [{ db: ['db:/data', './files/a:/a', './files/b:/b'] }]
   t.same(await plan(before, before), [])
-  t.same(await plan(before, [{ pg: ['db:/data', './files:/files'] }]), [])
-  t.same(await plan([{ db: ['./files:/files'] }], [{ db: ['./files/a:/a'] }]), [])
+  t.same(await plan(before, [{ pg: ['db:/data', './files/a:/a', './files/b:/b', './files:/files'] }]), [])
+  t.same(await plan([{ db: ['./files/a:/files/a'] }], [{ db: ['./files:/files'] }]), [])
+  t.same(await plan([{ db: ['./files:/f'] }], [{ db: ['./files:/f', './files/a:/f/a'] }]), [])
   t.same(
     await plan([{ db: ['db:/data'] }], [{ db: ['new:/data'] }, { volumes: { new: { name: 'shop_db' } } }]),
     [],
@@ -64,11 +69,13 @@ t.test('data that go on are not refused', async (t) => {
 
 t.test('the plan names what is new, moved, dropped or no longer local', async (t) => {
   const before: File = [{ db: ['db:/data'], web: [] }]
+  const hidden = 'ask: at "/data", the service "db" no longer sees the volume "db": nothing is mounted there'
   t.same(await plan(before, [{ db: ['db:/data', 'logs:/logs'] }]), [
     'the volume "logs" is new, and begins empty',
   ])
-  t.same(await plan(before, [{ db: ['db:/other'] }]), ['the volume "db" is no longer mounted at "db:/data"'])
-  t.same(await plan(before, [{ db: [] }]), ['the volume "db" is no longer used'])
+  t.same(await plan(before, [{ db: ['db:/other'] }]), [hidden])
+  t.same(await plan(before, [{ db: [] }]), [hidden, 'the volume "db" is no longer used'])
+  t.same(await plan(before, [{ web: [] }]), ['the volume "db" is no longer used'])
   t.match(await plan(before, [before[0], { 'x-constellation': { disposable: ['db'] } }]), [
     /is now disposable/,
   ])

@@ -95,5 +95,9 @@ t.test('a volume in a pool is one volume under both of its names', async (t) => 
   const places = { 'volume:a': { volume: 'shop_a_pool' }, 'volume:b': { volume: 'shop_a' } }
   const versions = shapes.map((shape, at) => versionOf(shape, at + 1))
   const project = projectOf('shop', shapes[0], { versions, current: 2, standby: { epochs: [{ number: 1 }] } })
-  t.same(dataChanges(shapes[1], shapes[0], historyOf(project, places)), { refusals: [], notes: [] })
+  t.same(dataChanges(shapes[1], shapes[0], historyOf(project, places)), {
+    refusals: [],
+    losses: [],
+    notes: [],
+  })
 })

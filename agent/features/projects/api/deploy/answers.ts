@@ -53,9 +53,11 @@ const SettingChange = Type.Object({
 export type SettingChange = Static<typeof SettingChange>
 
 const DeployLoss = Type.Object({
-  key: text('The setting that causes it'),
+  key: text('The setting that causes it, or volumes for the mounts of a service'),
   where: text('Its line, or that of x-constellation.deploy if the line was deleted'),
-  message: text('Which data or snapshots are deleted or left behind, or which middleware a domain loses'),
+  message: text(
+    'Which data or snapshots are deleted, left behind or hidden, or which middleware a domain loses',
+  ),
 })
 export type DeployLoss = Static<typeof DeployLoss>
 

@@ -1,15 +1,18 @@
-import { dataChanges } from '../../../../../providers/projects/data/changes.ts'
+import { type DataChanges, dataChanges } from '../../../../../providers/projects/data/changes.ts'
 import { type DataHistory, historyOf, originsOf } from '../../../../../providers/projects/data/origins.ts'
 import { aloneOn, shapeOn } from '../../../../../providers/projects/model/by-host.ts'
 import { itemText } from '../../../../../providers/projects/model/data-keys.ts'
 import { modeOf } from '../../../../../providers/projects/model/mode.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { hasDataByHost, versionOf } from '../../../../../providers/projects/model/record.ts'
+import type { ProjectShape } from '../../../../../providers/projects/model/version.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import { valuesFor } from '../../../../../providers/projects/schedule/host-values.ts'
 import { previewOf } from '../../../../../providers/projects/schedule/summary.ts'
 import { kib } from '../../../../../providers/projects/spec/bounds.ts'
+import type { DeployLoss } from '../../api/deploy/answers.ts'
 import { writesAcrossGroups } from '../../confirmed-writes/plan.ts'
+import { detailsOf, plannedLosses } from '../hidden-data.ts'
 import type { ProjectInquiry } from '../inquiry.ts'
 
 /** With the history and the bundle, a transaction then stays below the 1.5 MiB that etcd accepts by default. */
@@ -23,34 +26,52 @@ export function refusalsAcrossGroups(
 ): readonly string[] {
   if (records.length < 2) return []
   return [
-    ...lostOnAnyHost(whole, records, cluster),
+    ...new Set(changesOnAnyHost(whole, records, cluster).flatMap(({ refusals }) => refusals)),
     ...inTheWayOfPlain(whole, records, cluster),
     ...writesAcrossGroups(whole, records),
     ...tooLarge(records),
   ]
 }
 
-function lostOnAnyHost(
+/** Returns the data that a service would no longer see. If it changes its group, the plan of neither group can tell. */
+export function lossesAcrossGroups(
   whole: ProjectInquiry,
   records: readonly Project[],
   cluster: Cluster,
-): Iterable<string> {
-  if (!records.some(({ versions }) => hasDataByHost(versions))) return lostData(whole, records)
-  const found = records.flatMap((record) =>
-    record.homes.flatMap(({ node }) => {
+): readonly DeployLoss[] {
+  const changes = records.length < 2 ? [] : changesOnAnyHost(whole, records, cluster)
+  return plannedLosses(
+    whole,
+    changes.flatMap(({ losses }) => losses),
+  )
+}
+
+interface WholeChanges extends Pick<DataChanges, 'losses'> {
+  readonly refusals: readonly string[]
+}
+
+function changesOnAnyHost(
+  whole: ProjectInquiry,
+  planned: readonly Project[],
+  cluster: Cluster,
+): readonly WholeChanges[] {
+  const details = detailsOf(whole, planned[0])
+  const [shape, records] = [details.ofNewShape(whole.analysis.shape), planned.map(details.ofRecord)]
+  if (!records.some(({ versions }) => hasDataByHost(versions))) return [changesOf(whole.name, shape, records)]
+  return records.flatMap((record) =>
+    record.homes.map(({ node }) => {
       const values = valuesFor(record, node, cluster)
-      const analysis = { ...whole.analysis, shape: shapeOn(whole.analysis.shape, values) }
-      return lostData(
-        { ...whole, analysis },
+      return changesOf(
+        whole.name,
+        shapeOn(shape, values),
         records.map((each) => aloneOn(each, values)),
       )
     }),
   )
-  return new Set(found)
 }
 
 /** Data that get another name and another group look unused to the one group, and new to the other. */
-function lostData({ name, analysis }: ProjectInquiry, records: readonly Project[]): readonly string[] {
+function changesOf(name: string, shape: ProjectShape, records: readonly Project[]): WholeChanges {
   const shapes = records.flatMap((each) => versionOf(each, each.current)?.shape ?? [])
   const before = {
     services: shapes.flatMap(({ services }) => services),
@@ -63,8 +84,8 @@ function lostData({ name, analysis }: ProjectInquiry, records: readonly Project[
     earlier: histories.flatMap(({ earlier }) => earlier),
     places: Object.assign({}, ...histories.map(({ places }) => places)),
   }
-  const { refusals } = dataChanges(before, analysis.shape, history)
-  const origins = originsOf(analysis.shape.data, history)
+  const { refusals, losses } = dataChanges(before, shape, history)
+  const origins = originsOf(shape.data, history)
   const strays = records.flatMap((record) => {
     const items = (versionOf(record, record.rollout?.to ?? record.current)?.shape.data ?? []).filter(
       ({ scope }) => scope === 'local',
@@ -78,7 +99,7 @@ function lostData({ name, analysis }: ProjectInquiry, records: readonly Project[
         : []
     })
   })
-  return [...refusals.map(({ message, remedy }) => `${message}; ${remedy}`), ...strays]
+  return { refusals: [...refusals.map(({ message, remedy }) => `${message}; ${remedy}`), ...strays], losses }
 }
 
 /** Only the main group stops the containers of plain Compose, and starts them again if the deploy fails. */

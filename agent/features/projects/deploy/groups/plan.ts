@@ -9,6 +9,7 @@ import type { Project } from '../../../../../providers/projects/model/project.ts
 import { isRemoved, versionOf } from '../../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
 import { place } from '../../../../../providers/projects/schedule/placing.ts'
+import { distinct } from '../../../../../runtime/json.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployPlan } from '../../api/deploy/answers.ts'
 import { withCanaryNote } from '../../canary/plan.ts'
@@ -19,7 +20,7 @@ import { planOfRecord } from '../plan.ts'
 import type { WriteDecision } from '../records.ts'
 import { withAdviceForFile } from '../settings/advice.ts'
 import { underVersion } from '../settings/same-version.ts'
-import { refusalsAcrossGroups } from './checks.ts'
+import { lossesAcrossGroups, refusalsAcrossGroups } from './checks.ts'
 
 /** The plan of a deploy by the present records, with the write that carries it out unless something is refused. */
 export function planOf(
@@ -117,8 +118,9 @@ function planOfGroups(
     const refusals = refusalsAcrossGroups(whole, records, cluster)
     if (refusals.length > 0) return withRefusals(plan, refusals)
     const [project, ...others] = records as [Project, ...Project[]]
+    const losses = distinct([...(plan.losses ?? []), ...lossesAcrossGroups(whole, records, cluster)])
     return {
-      answer: withRegrouping(plan, records),
+      answer: withRegrouping({ ...plan, ...(losses.length > 0 && { losses }) }, records),
       project,
       groups: others,
       operations: decisions.flatMap(({ operations = [] }) => operations),

@@ -198,8 +198,8 @@ t.test('what a deploy does to data is shown at each attempt', async (t) => {
   await protect()
   for (const attempt of [1, 2])
     t.match(
-      await shown('-d --no-standby', `# ${attempt}\n${WITH_DB.replace('db:/data', 'db:/other')}`),
-      /\nDowntime: .*copied out of the pool\n.*Data: +the pools .* deleted, with all snapshots\n +the volume "db" is no longer mounted/s,
+      await shown('-d --no-standby --yes', `# ${attempt}\n${WITH_DB.replace('db:/data', 'db:/other')}`),
+      /\nDowntime: .*copied out of the pool\nLoses: .*no longer sees the volume "db".*Data: +the pools .* deleted, with all snapshots/s,
     )
 })
 

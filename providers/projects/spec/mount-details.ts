@@ -1,0 +1,79 @@
+/*
+ * What decides a service's view of its data, but is in no stored shape: the `subpath` of a volume, and the files of secrets and configs.
+ * They are read from the files of both versions that are compared, so they are also known for a version of an earlier release.
+ */
+
+import { posix } from 'node:path'
+import { ComposeError } from '../../compose/errors.ts'
+import { type Formula, formulaText } from '../../compose/formula.ts'
+import { fieldOf, formulaIn, itemsOf, scalarText } from '../../compose/values.ts'
+import type { HostPath } from '../model/by-host-shape.ts'
+import { splitKey } from '../model/data-keys.ts'
+import type { BundleFiles } from '../model/packing.ts'
+import type { MountShape, ProjectShape } from '../model/version.ts'
+import { loadBundle } from './analyse.ts'
+import type { LoadedProject, LoadedService } from './load.ts'
+import { Remarks } from './remark.ts'
+import { volumesOf } from './volumes.ts'
+
+/** Of one service. */
+export interface MountDetails {
+  /** By the target of the volume. */
+  readonly subpaths: ReadonlyMap<string, Formula>
+  /** The targets of its secrets and configs. */
+  readonly grants: readonly string[]
+}
+
+/** Returns the details of a service's mounts. */
+export function mountDetailsOf(service: LoadedService, loaded: LoadedProject): MountDetails {
+  const volumes = volumesOf({ ...loaded, services: new Map([[service.name, service]]) }, new Remarks())
+  const subpaths = volumes.flatMap(({ type, target, tree }) => {
+    const subpath = type === 'volume' ? fieldOf(tree, 'volume', 'subpath') : undefined
+    return subpath === undefined ? [] : [[target, formulaIn(subpath) ?? scalarText(subpath)] as const]
+  })
+  const grants = Object.entries({ secrets: '/run/secrets', configs: '/' }).flatMap(([kind, folder]) =>
+    itemsOf(fieldOf(service.tree, kind)).map((use) =>
+      posix.resolve(folder, scalarText(fieldOf(use, 'target') ?? fieldOf(use, 'source') ?? use)),
+    ),
+  )
+  return { subpaths: new Map(subpaths), grants }
+}
+
+/** Returns the details of each service of a stored version, by its name; null if this release cannot read the files. */
+export async function readMountDetails(
+  bundle: BundleFiles,
+  project: string,
+  shape: ProjectShape,
+): Promise<ReadonlyMap<string, MountDetails> | null> {
+  try {
+    const loaded = await loadBundle(bundle, project, shape)
+    return new Map([...loaded.services].map(([name, service]) => [name, mountDetailsOf(service, loaded)]))
+  } catch (error) {
+    if (error instanceof ComposeError) return null
+    throw error
+  }
+}
+
+/** Returns a shape whose mounts have these details. It is for comparing, and must not be stored. Call `shapeOn` afterwards. */
+export function withMountDetails(
+  shape: ProjectShape,
+  detailsOf: (service: string) => MountDetails | undefined,
+): ProjectShape {
+  const paths: HostPath[] = []
+  const services = shape.services.map((service) => {
+    const { subpaths, grants = [] } = detailsOf(service.name) ?? {}
+    const mounts = (service.mounts ?? []).map((mount): MountShape => {
+      const formula = subpaths?.get(mount.target)
+      if (formula === undefined || mount.key === null) return mount
+      const [{ rest }, subpath] = [splitKey(mount.key), formulaText(formula)]
+      // `shapeOn` then writes it out as it does a folder within another.
+      const text = posix.join(rest, subpath)
+      paths.push({ where: '', service: service.name, kind: 'folder', text, formula: [`${rest}/`, formula] })
+      return { ...mount, subpath }
+    })
+    const others = grants.filter((target) => !mounts.some((mount) => mount.target === target))
+    return { ...service, mounts: [...mounts, ...others.map((target) => ({ target, key: null }))] }
+  })
+  const { byHost } = shape
+  return { ...shape, services, ...(byHost && { byHost: { ...byHost, paths: [...byHost.paths, ...paths] } }) }
+}
