@@ -7,6 +7,7 @@ import { refused } from '../schedule/placement-change.ts'
 /**
  * Adds the decrypted password and credential to a target.
  * @param password replaces the sealed one
+ * @param keys replace the value of its secret
  * @throws ProjectError `PRJ_REFUSED` if this node cannot read them
  */
 export function repositoryAccessOf(
@@ -14,10 +15,13 @@ export function repositoryAccessOf(
   name: string,
   target: TargetAccess,
   password = store.secretValue(target.password)?.toString(),
+  keys?: string,
 ): RepositoryAccess {
   const { address, secret, hostKey } = target
   const credential =
-    secret === null ? null : store.secretValue(store.secrets.values.get(secret)?.revision ?? '')?.toString()
+    secret === null
+      ? null
+      : (keys ?? store.secretValue(store.secrets.values.get(secret)?.revision ?? '')?.toString())
   if (credential === undefined)
     throw refused(
       `the secret "${secret}" for ${address} is missing or locked; run \`constellation secrets set ${secret}\``,

@@ -66,6 +66,10 @@ export interface BackupManifest
   readonly confirmsWrites?: true
   readonly version: Version
   readonly bundle: Bundle
+  /** As `Project.declared`. It has files only if they are not those of a version, after a deploy that has changed only settings. */
+  readonly declared?: { readonly bundle?: Bundle; readonly where: string }
+  /** As `AutoUpdate.window`. */
+  readonly autoUpdate?: string
   /** The values in Base64, by name. */
   readonly secrets: Readonly<Record<string, string>>
   readonly items: readonly BackupItem[]

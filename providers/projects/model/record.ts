@@ -211,3 +211,11 @@ export function recordsAtHomes(project: Project): readonly Project[] {
   if (!hasDataByHost(project.versions) || project.homes.length === 0) return [project]
   return project.homes.map((home) => ({ ...recordOn(project, home.node), homes: [home] }))
 }
+
+/** Returns the name of the bundle of the last deploy if that has changed only settings, and so has made no version. */
+export function declaredBundleOf({
+  declared,
+  versions,
+}: Pick<Project, 'declared' | 'versions'>): string | undefined {
+  return versions.some(({ bundle }) => bundle === declared?.bundle) ? undefined : declared?.bundle
+}

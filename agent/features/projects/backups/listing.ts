@@ -102,7 +102,13 @@ async function readTarget(
   address: string,
   signal: AbortSignal | undefined,
 ): Promise<readonly FoundBackup[]> {
-  const given = repositoryAccessOf(context.store, name, { ...resolved.target, address }, resolved.newPassword)
+  const given = repositoryAccessOf(
+    context.store,
+    name,
+    { ...resolved.target, address },
+    resolved.newPassword,
+    resolved.newCredential,
+  )
   const isNewServer = given.hostKey === null && parseTarget(address).kind === 'sftp'
   const { hostKey } = isNewServer
     ? (await askRepository<RepositoryProbe>(context, { kind: 'probe', access: given }, signal)).result

@@ -34,6 +34,8 @@ export interface ResolvedTarget {
   readonly target: TargetAccess
   /** The password that the user has given, if the cluster does not have it yet. */
   readonly newPassword?: string
+  /** The keys from a recovery kit, which take the place of the secret. */
+  readonly newCredential?: string | undefined
 }
 
 const ASK_MS = 90_000

@@ -1,6 +1,7 @@
 import type { RunContext } from '../../../schedules/task-runner.ts'
 import { forwardingOf } from '../../model/ports/wishes.ts'
 import type { Project } from '../../model/project.ts'
+import { declaredBundleOf } from '../../model/record.ts'
 import type { Version } from '../../model/version.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { BackupHost } from '../backup-host.ts'
@@ -25,11 +26,15 @@ export async function spoolManifest(
     ([name, revision]) => [name, store.secretValue(revision) ?? unreadable()] as const,
   )
   const policy = store.backups.values.get(record.partOf ?? record.name)
+  const main = store.projects.values.get(record.partOf ?? '') ?? record
+  const declared = store.bundle(declaredBundleOf(main) ?? '')
   const manifest: BackupManifest = {
     format: MANIFEST_FORMAT,
     ...{ ...contents, placement, healthyWithinMs, bundle },
     ...forwardingOf(record),
     ...(policy && { policy: savedPolicyOf(store, policy) }),
+    ...(main.declared && { declared: { where: main.declared.where, ...(declared && { bundle: declared }) } }),
+    ...(main.autoUpdate && { autoUpdate: main.autoUpdate.window }),
     ...(folders && { folders }),
     ...(excluded && { excluded }),
     standby: standby?.isWanted ? { takeover: standby.takeover } : null,

@@ -28,7 +28,7 @@ export async function differsOnlyInSettings(
     )
   )
     return false
-  if (!isDeepStrictEqual(textsOf(bundle), textsOf(running))) return false
+  if (!haveSameTexts(bundle, running)) return false
   try {
     return isDeepStrictEqual(await meaningOf(bundle, name), await meaningOf(running, name))
   } catch (error) {
@@ -49,6 +49,11 @@ export function underVersion(whole: ProjectInquiry, version: Version): ProjectIn
     }
   })
   return { ...whole, groups }
+}
+
+/** Tells whether two bundles are the same apart from the keys that an export adds. */
+export function haveSameTexts(a: Bundle, b: Bundle): boolean {
+  return isDeepStrictEqual(textsOf(a), textsOf(b))
 }
 
 /** The texts count besides their meaning, because Compose may see a difference that our reader does not. */
