@@ -1,8 +1,11 @@
 import type { Command } from 'commander'
 import { suggest } from '../../runtime/suggest.ts'
 
-/** For each group whose things may stand before the verb: its `list`, and the verbs that no thing could ever be called. */
-const NAME_FIRST = new WeakMap<Command, { readonly list: Command; readonly reserved: readonly string[] }>()
+/** For each group whose things may stand before the verb: its `list`, and its verbs by the release that has added them. */
+const NAME_FIRST = new WeakMap<
+  Command,
+  { readonly list: Command; readonly releases: readonly (readonly string[])[] }
+>()
 
 /** The subcommand with this name or alias. */
 export function childOf(command: Command, name: string): Command | undefined {
@@ -30,15 +33,17 @@ export function didYouMean(command: Command, word: string, others: readonly stri
  * Lets the name of a `thing` stand before the verb: `projects shop logs` is `projects logs shop`. Without a verb it is `list`. The
  * verb checks all words.
  * @param reserved the verbs that always mean the verb. A thing that is called like any other verb, which a later release has added,
- * can still be shown and stand before a reserved verb, so such a verb must take the name of a thing.
+ * can still be shown and stand before an older verb, so such a verb must take the name of a thing.
+ * @param later the verbs of each later release, oldest first. A verb that is in no list is the newest.
  */
 export function withNameFirst(
   group: Command,
   list: Command,
   thing: string,
   reserved: readonly string[] = group.commands.flatMap((verb) => [verb.name(), ...verb.aliases()]),
+  ...later: readonly (readonly string[])[]
 ): Command {
-  NAME_FIRST.set(group, { list, reserved })
+  NAME_FIRST.set(group, { list, releases: [reserved, ...later] })
   return group
     .argument(`[${thing}]`, `show this ${thing}; its name may also stand before a command`)
     .allowUnknownOption()
@@ -54,12 +59,22 @@ export function withNameFirst(
 export function withVerbFirst(program: Command, args: readonly string[]): readonly string[] {
   const [first = '', name = '', verb = '', ...rest] = args
   const group = childOf(program, first)
-  const { list, reserved = [] } = (group && NAME_FIRST.get(group)) ?? {}
+  const { list, releases = [] } = (group && NAME_FIRST.get(group)) ?? {}
+  const [reserved = []] = releases
   if (group === undefined || list === undefined || name.startsWith('-') || reserved.includes(name))
     return args
   if (!childOf(group, name)) return childOf(group, verb) ? [first, verb, name, ...rest] : args
-  if (reserved.includes(verb)) return [first, verb, name, ...rest]
+  const ageOf = (word: string): number => releases.toReversed().findIndex((verbs) => verbs.includes(word))
+  // Words that an earlier release has accepted keep their meaning.
+  const older = ageOf(verb) > ageOf(name) ? childOf(group, verb) : undefined
+  if (older && takesWords(older, [name, ...rest])) return [first, verb, name, ...rest]
   return areOptionsOf(list, args.slice(2)) ? [first, list.name(), ...args.slice(1)] : args
+}
+
+/** Tells whether a command has room for the words before the first option. */
+function takesWords({ registeredArguments }: Command, words: readonly string[]): boolean {
+  const count = [...words, '-'].findIndex((word) => word.startsWith('-'))
+  return count <= registeredArguments.length || registeredArguments.some(({ variadic }) => variadic)
 }
 
 /** Tells whether all words are options of a command, or their values. */

@@ -7,8 +7,12 @@ t.test(
   async (t) => {
     const list = new Command('list').option('--json').option('--token <token>')
     const group = new Command('projects').addCommand(list)
-    for (const verb of ['logs', 'data', 'release']) group.addCommand(new Command(verb))
-    const program = new Command().addCommand(withNameFirst(group, list, 'project', ['list', 'logs']))
+    for (const verb of ['logs', 'release', 'checkout'])
+      group.addCommand(new Command(verb).arguments('<a> [b]'))
+    group.addCommand(new Command('data').arguments('<a>'))
+    const program = new Command().addCommand(
+      withNameFirst(group, list, 'project', ['list', 'logs'], ['data', 'release']),
+    )
     for (const [typed, meant] of Object.entries({
       data: 'list data',
       'release --json --token shop': 'list release --json --token shop',
@@ -20,6 +24,13 @@ t.test(
       'data data': 'data data',
       'release data': 'release data',
       'data --help': 'data --help',
+      checkout: 'list checkout',
+      'checkout data --json': 'data checkout --json',
+      'checkout logs web': 'logs checkout web',
+      'checkout data ./folder': 'checkout data ./folder',
+      'checkout -- logs ./folder': 'checkout -- logs ./folder',
+      'checkout checkout ./folder': 'checkout checkout ./folder',
+      'data checkout': 'data checkout',
       logs: 'logs',
       'logs data': 'logs data',
     }))
