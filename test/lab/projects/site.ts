@@ -114,6 +114,8 @@ export class ProjectSite {
       const { projects } = await api<{ projects: { name: string }[] }>(this.lab.hosts[0], 'projects')
       for (const { name } of projects) await this.command(`projects remove ${name} --volumes --yes`)
     })
+    // Each pool in the trash would take a gigabyte from the next scenes.
+    await this.command('projects data --delete trash --yes')
   }
 
   /** What a host says about the cluster and its projects, for the message of a failure. */
