@@ -172,6 +172,8 @@ export interface Rollout {
   readonly creates?: readonly { readonly node: string; readonly key: string }[]
   /** The placement to restore if the rollout fails. */
   readonly placementBefore?: Placement
+  /** The deploy has turned the standby off. The standby stays if the rollout fails, and its pools until the probation has ended. */
+  readonly dropsStandby?: true
   /** The placement to apply when the rollout has succeeded. It allows several copies, while the old version may have only one. */
   readonly placementAfter?: Placement
   /** Services change their group, so the groups concerned all stop before any starts the new version, or the old one again. */
@@ -181,7 +183,8 @@ export interface Rollout {
 }
 
 /** A rollout that has succeeded at `sinceMs`, and that a crash can still turn back. */
-export interface Probation extends Pick<Rollout, 'from' | 'to' | 'sinceMs' | 'homes' | 'placementBefore'> {
+export interface Probation
+  extends Pick<Rollout, 'from' | 'to' | 'sinceMs' | 'homes' | 'placementBefore' | 'dropsStandby'> {
   /** The placement at the end of the rollout. The old version may not tolerate one that a user sets later. */
   readonly placement: Placement
 }

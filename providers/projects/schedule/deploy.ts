@@ -109,9 +109,17 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
 }
 
 function withStandbyOf(project: Project, { standby }: Deploy, cluster: Cluster): Project {
-  if (standby !== undefined) return withStandbyOrder(project, standby, cluster)
-  requirePoolable(project)
-  return project
+  if (standby === undefined) {
+    requirePoolable(project)
+    return project
+  }
+  const next = withStandbyOrder(project, standby, cluster)
+  const { rollout } = next
+  const isDropping = project.standby?.isWanted === true && next.standby?.isWanted === false
+  // A rollout that is going back has failed before this deploy, and says nothing against it.
+  return isDropping && rollout !== null && rollout.step !== 'rolling-back'
+    ? { ...next, rollout: { ...rollout, dropsStandby: true } }
+    : next
 }
 
 /**

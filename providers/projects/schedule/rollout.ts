@@ -1,6 +1,6 @@
 import { isGivenUp, type RolloutAbort } from '../model/diagnosis.ts'
 import { modeOf } from '../model/mode.ts'
-import { isPooled } from '../model/pooled.ts'
+import { isPooled, withStandby } from '../model/pooled.ts'
 import type { Assignment, ChangeOutcome, Placement, Project, Rollout } from '../model/project.ts'
 import { copiesOf, establishedCopiesOf, isOnAll, versionOf, withOutcome, without } from '../model/record.ts'
 import type { CopyReport } from '../model/report.ts'
@@ -109,7 +109,8 @@ export function endAbortedRollout(
   nowMs: number,
 ): Project {
   const isFreeAgain = rollout.homes === 'added' && rollout.from !== null
-  const next = isFreeAgain && !isPooled(project) ? homedAt(project, []) : project
+  const homed = isFreeAgain && !isPooled(project) ? homedAt(project, []) : project
+  const next = rollout.dropsStandby && isPooled(homed) ? withStandby(homed, { isWanted: true }) : homed
   const placement = placementAfterAbort(next, rollout)
   const { abort = FAILURE } = rollout
   const parts = {
@@ -284,7 +285,7 @@ function probationAfter(
   rollout: Rollout,
   sinceMs: number,
 ): Pick<Project, 'probation'> {
-  const { from, to, homes, placementBefore } = rollout
+  const { from, to, homes, placementBefore, dropsStandby } = rollout
   if ((from === null && partOf === undefined) || rollout.wasStopped || rollout.isRollback) return {}
   if (homes === 'released' || rollout.placementAfter || rollout.regrouping) return {}
   return {
@@ -295,6 +296,7 @@ function probationAfter(
       placement,
       ...(homes && { homes }),
       ...(placementBefore && { placementBefore }),
+      ...(dropsStandby && { dropsStandby }),
     },
   }
 }

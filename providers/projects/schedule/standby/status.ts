@@ -59,6 +59,8 @@ export function standbyStatusOf(project: Project, cluster: Cluster): StandbyStat
 function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
   const { name, standby } = project
   const { node } = standby
+  if (!standby.isWanted && (project.rollout ?? project.probation)?.dropsStandby)
+    return ['converting', 'the data leave the pool once the new version has run for a minute']
   if (!standby.isWanted) return ['converting', 'the data are being copied out of the pool']
   if (node === null)
     return ['alone', 'no host can be the standby; add one with `sudo constellation setup --projects`']

@@ -69,7 +69,9 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
   if (mayConvert && !modeOf(project).hasLocalData) return withoutStandby(project)
   if (statusOf(cluster, dataHolderOf(project)) !== 'up') return project
   if (mayConvert && !isPooled(project)) return withPoolMove(project, { kind: 'adoption' }, cluster)
-  if (mayConvert && !standby.isWanted) return withPoolMove(project, { kind: 'release' }, cluster)
+  // A crash within the probation brings the old version back, and the standby with it.
+  if (mayConvert && !standby.isWanted && !project.probation?.dropsStandby)
+    return withPoolMove(project, { kind: 'release' }, cluster)
   if (!mayBegin('drain', project)) return project
   const to = successorOfCordoned(project, cluster)
   if (to === null) return project
