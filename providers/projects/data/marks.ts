@@ -5,6 +5,7 @@ import { isObject, parseJson } from '../../../runtime/json.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { PathSwap } from '../../restic/repository.ts'
+import type { FolderStamp } from '../../restic/sightings.ts'
 import { modeOf } from '../model/mode.ts'
 import type { DataPlace, Project } from '../model/project.ts'
 import { isOnAll, without } from '../model/record.ts'
@@ -42,6 +43,28 @@ export interface KnownMark {
   /** Names the move, restore or decision of a user for whose data this holds. */
   readonly tenure: string
   /** By the name of the volume. */
+  readonly places: DataLocations
+}
+
+/** The folders on which a project has last started, for `identity/owners.ts`. */
+export interface IdentityMark {
+  /** Names the move, restore or decision of a user for whose data the stamps hold. */
+  readonly tenure: string
+  readonly places: DataLocations
+  /** By the same keys. */
+  readonly stamps: Readonly<Record<string, FolderStamp>>
+  /** The folder of the Compose file. */
+  readonly folder?: { readonly path: string; readonly stamp: FolderStamp }
+  /** Of `projects.data_dir`. */
+  readonly dataDir?: FolderStamp
+  /** As `generationText`. */
+  readonly generation?: string
+  /** A digest of the entry of `Project.movedFolders` that the other marks have followed. */
+  readonly followed?: string
+}
+
+/** The names that `names/blocking.ts` has blocked. They have had no data on this host. */
+export interface BlockedMark {
   readonly places: DataLocations
 }
 
@@ -190,6 +213,8 @@ export interface RestoreMark {
 export interface ProjectMarks {
   readonly used: UsedMark | null
   readonly known: KnownMark | null
+  readonly identity?: IdentityMark | undefined
+  readonly blocked?: BlockedMark | undefined
   readonly disks: DisksMark['disks']
   /** Oldest first. */
   readonly left: readonly LeftMark[]
@@ -208,6 +233,8 @@ export interface ProjectMarks {
 type Mark =
   | UsedMark
   | KnownMark
+  | IdentityMark
+  | BlockedMark
   | DisksMark
   | LeftMark
   | KeptMark
@@ -220,6 +247,8 @@ type Mark =
 type MarkName =
   | 'used'
   | 'known'
+  | 'identity'
+  | 'blocked'
   | 'disks'
   | `left-${string}`
   | 'shown'
@@ -261,7 +290,23 @@ export class DataMarks {
     })
   }
 
-  async read(project: string, signal: AbortSignal): Promise<ProjectMarks> {
+  /** Writes each mark again that `change` alters. `change` also gets the name of the mark. They are on the disk only after `syncDisks`. */
+  async rewrite(
+    project: string,
+    change: <Stored>(mark: Stored, name: string) => Stored,
+    signal: AbortSignal,
+  ): Promise<void> {
+    for (const [file, mark] of await this.#readFiles(project, signal)) {
+      const name = posix.basename(file, '.json') as MarkName
+      const changed = change(mark as unknown as Mark, name)
+      if (!isDeepStrictEqual(changed, mark)) await this.write(project, name, changed, signal)
+    }
+  }
+
+  async #readFiles(
+    project: string,
+    signal: AbortSignal,
+  ): Promise<ReadonlyMap<string, Readonly<Record<string, unknown>>>> {
     const files = new Map<string, Readonly<Record<string, unknown>>>()
     const collect = async (tar: AsyncIterable<Buffer>) => {
       for await (const { name, type, size, content } of entriesOf(tar)) {
@@ -273,11 +318,18 @@ export class DataMarks {
     await this.#storage.read({ path: this.#folderOf(project) }, TOP, signal, collect).catch((error) => {
       if (!isMissingPath(error)) throw error
     })
+    return files
+  }
+
+  async read(project: string, signal: AbortSignal): Promise<ProjectMarks> {
+    const files = await this.#readFiles(project, signal)
     const named = <T extends Mark>(start: string) =>
       [...files].flatMap(([name, mark]) => (name.startsWith(start) ? [mark as unknown as T] : []))
     return {
       used: named<UsedMark>('used.')[0] ?? null,
       known: named<KnownMark>('known.')[0] ?? null,
+      identity: named<IdentityMark>('identity.')[0],
+      blocked: named<BlockedMark>('blocked.')[0],
       disks: named<DisksMark>('disks.')[0]?.disks ?? {},
       left: named<LeftMark>('left-').sort((a, b) => compareText(a.at, b.at)),
       kept: named<KeptMark>('kept-').sort((a, b) => compareText(a.at, b.at)),

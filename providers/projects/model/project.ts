@@ -37,6 +37,12 @@ export interface Placement {
 /** Where a host keeps a data item. */
 export type DataPlace = { readonly volume: string } | { readonly path: string }
 
+/** A folder that a user has moved on a host. Both paths are absolute. */
+export interface FolderMove {
+  readonly from: string
+  readonly to: string
+}
+
 /** A host that has local data of a project. The project never starts there without them. */
 export interface Home {
   readonly node: string
@@ -50,6 +56,10 @@ export interface Home {
   readonly movedBy?: string
   /** The id of a restore whose start has failed. These are the data that it had replaced, and the host puts them back. */
   readonly undoneRestore?: string
+  /** The folders of another project that this host renames to `places`, once for each id. A user has moved and renamed that project. */
+  readonly takesOver?: { readonly id: string; readonly places: Readonly<Record<string, DataPlace>> }
+  /** The data on this host with which items begin that are new to a pool. */
+  readonly brings?: Readonly<Record<string, DataPlace>>
   /** The branches from which the project has gone on to these data, the latest first (`generation.ts`). */
   readonly supersedes?: readonly string[]
 }
@@ -357,6 +367,8 @@ export interface Project {
   readonly copyNumbers?: Readonly<Record<string, number>>
   /** Where the Compose file lies on each host on which a user has deployed it, by the name of the host. */
   readonly folders?: Readonly<Record<string, string>>
+  /** What the last deploy from a moved folder has found, by the name of the host. That host corrects the paths in its marks. */
+  readonly movedFolders?: Readonly<Record<string, readonly FolderMove[]>>
   /** Of the main group: a digest of each note in the plan of the last deploy by a user, which the next plan need not repeat. */
   readonly shownNotes?: readonly string[]
   /** The addresses and meta that each host substitutes in the files, by the name of the host (`schedule/host-values.ts`). */

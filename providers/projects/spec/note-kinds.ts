@@ -50,6 +50,7 @@ export const NOTE_KINDS = {
   'live-folder': 'always',
   'login-bypass': 'once',
   'middleware-ends': 'always',
+  'moved-folder': 'data',
   'missing-copies': 'always',
   ndots: 'once',
   'network-mode': 'once',

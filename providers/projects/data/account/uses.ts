@@ -28,6 +28,8 @@ export interface PlaceUse {
   readonly isShared?: boolean
   /** Of a project: the path is a name from its Compose file, which a link or a mount leads to its data. */
   readonly isName?: true
+  /** Of a project: it was removed without its data, so it keeps them only from being deleted. */
+  readonly isRemoved?: true
 }
 
 type Container = Pick<Docker.ContainerInfo, 'Names' | 'Labels' | 'Mounts' | 'State'>
