@@ -34,3 +34,8 @@ export function argument(name: string, placeholder: string): string {
 export function latencyText(ms: number): string {
   return ms < 1000 ? `${ms.toFixed(1)} ms` : `${(ms / 1000).toFixed(2)} s`
 }
+
+/** Returns a text with a capital at its beginning. */
+export function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1)
+}

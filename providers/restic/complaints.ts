@@ -6,7 +6,7 @@ import { ResticError, type ResticErrorCode } from './errors.ts'
 
 const HOLDER = /locked (?:exclusively )?by PID (\d+) on (\S*) by.*\s+lock was created at (.*)/
 const DAMAGED =
-  'the repository is damaged (%), and later backups may share those data; add a new target with --to, and check this one with `restic check --read-data`'
+  'the repository is damaged (%); check the disk of the target. Its next backup repairs it, and uploads the present data again'
 /** The first match counts. `%` stands for the words that have matched. */
 const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
   [
@@ -25,7 +25,11 @@ const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
     DAMAGED,
   ],
   // This also happens while another host prunes the repository, so it is worth another attempt.
-  [/<data\/\w+> does not exist|not found in (repository|index)/, 'RESTIC_FAILED', DAMAGED],
+  [
+    /<data\/\w+> does not exist|not found in (repository|(the )?index)|packs from index missing/,
+    'RESTIC_INCOMPLETE',
+    DAMAGED,
+  ],
   [
     /download bandwidth or transaction \(Class .\) cap exceeded|transaction cap exceeded/i,
     'RESTIC_DENIED',
@@ -80,7 +84,7 @@ const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
   [
     /repository does not exist|specified bucket does not exist|unable to open config file.*(does not exist|no such file)/,
     'RESTIC_MISSING',
-    'it has no repository of this name; check the address and the name',
+    'it has no repository of this name; check the address and the name, and that its disk is mounted',
   ],
   [
     /repository already contains keys/,

@@ -4,6 +4,7 @@ import { fieldsOf, parseJson } from '../../runtime/json.ts'
 /**
  * `RESTIC_INVALID`: a target or a credential is malformed. `RESTIC_UNSUPPORTED`: a host lacks a program. `RESTIC_MISSING`: the target
  * has no such repository. `RESTIC_DENIED`: the credential or the server's key was refused. `RESTIC_DAMAGED`: stored data fail their checksum.
+ * `RESTIC_INCOMPLETE`: stored data are missing, which also happens while another host prunes. `RESTIC_BARE`: as `RepositoryProbe.isBare`.
  */
 export type ResticErrorCode =
   | 'RESTIC_INVALID'
@@ -12,6 +13,8 @@ export type ResticErrorCode =
   | 'RESTIC_WRONG_PASSWORD'
   | 'RESTIC_DENIED'
   | 'RESTIC_DAMAGED'
+  | 'RESTIC_INCOMPLETE'
+  | 'RESTIC_BARE'
   | 'RESTIC_AWAY'
   | 'RESTIC_FULL'
   | 'RESTIC_LOCKED'

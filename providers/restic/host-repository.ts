@@ -8,7 +8,9 @@ import { ResticError, type ResticErrorCode } from './errors.ts'
 import type { FileLook } from './file-entry.ts'
 import type { BackupHelpers } from './helpers.ts'
 import { argumentsFor, lookInResticSnapshot } from './listing.ts'
-import { demandProgram, multicastHostsOf, sftpCleanup, shownHostKey } from './logins.ts'
+import { demandProgram, multicastHostsOf, sftpCleanup, sftpSetAside, shownHostKey } from './logins.ts'
+import { withRelay } from './relay.ts'
+import { repairRepository, setAsideInBucket, setAsideInStore } from './repair.ts'
 import {
   BACKUP_ROOT,
   type Repository,
@@ -65,10 +67,13 @@ export class HostRepository implements Repository {
         demandProgram('ssh', this.#runner.node)
         hostKey = this.#access.hostKey ?? (await abortable(shownHostKey(target), signal))
       }
-      const code = await this.#runner
-        .run({ ...this.#access, hostKey }, { args: ['cat', 'config', '--no-lock', '--no-cache'] }, signal)
+      const call = { args: ['cat', 'config', '--no-lock', '--no-cache'], refusesBare: true }
+      const probe = await this.#runner
+        .run({ ...this.#access, hostKey }, call, signal)
         .catch(unless('RESTIC_MISSING'))
-      return { state: code === null ? 'missing' : 'opens', hostKey }
+        .then((code): RepositoryProbe => ({ state: code === null ? 'missing' : 'opens', hostKey }))
+        .catch(unless('RESTIC_BARE'))
+      return probe ?? { state: 'missing', hostKey, isBare: true }
     })
   }
 
@@ -81,7 +86,7 @@ export class HostRepository implements Repository {
       const list = (): Promise<ListedResticSnapshot[]> =>
         listOf(run, ['snapshots', '--no-lock'], /^could not load/m)
       // Without a lock, a restic snapshot may be deleted between the listing and its reading.
-      return ((await list().catch(unless('RESTIC_FAILED'))) ?? (await list()))
+      return ((await list().catch(unless('RESTIC_FAILED', 'RESTIC_INCOMPLETE'))) ?? (await list()))
         .map(({ short_id: id, time, hostname: host = '', tags = [] }) => ({
           id,
           atMs: Date.parse(time),
@@ -128,6 +133,12 @@ export class HostRepository implements Repository {
       // Without room to repack, the files that are wholly unused can still go.
       if (isFull) await run({ args: [...args, '--max-repack-size=0'] })
     })
+  }
+
+  repair(signal: AbortSignal): Promise<number> {
+    return this.#work(signal, async (run) =>
+      repairRepository(run, await resticVersion(), (packs) => this.#setAside(packs, signal)),
+    )
   }
 
   async find(id: string, names: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
@@ -203,6 +214,23 @@ export class HostRepository implements Repository {
     })
   }
 
+  async #setAside(packs: readonly string[], signal: AbortSignal): Promise<void> {
+    const target = parseTarget(this.#access.address)
+    if (target.kind === 'sftp')
+      return this.#helpers.demand(
+        { ...sftpSetAside(target, this.#access, packs), hosts: await multicastHostsOf(target) },
+        signal,
+      )
+    if (target.kind === 's3') {
+      for (const pack of packs) await setAsideInBucket(target.address, this.#access, pack, signal)
+      return
+    }
+    const stored = { name: this.#access.name, path: target.path }
+    await withRelay(this.#runner.dialerOf(target.node), stored, signal, async ({ url }, ended) => {
+      for (const pack of packs) await setAsideInStore(url, pack, ended)
+    })
+  }
+
   /** Gives `work` a way to run restic, and names the target in its errors. */
   async #work<T>(signal: AbortSignal, work: (run: RunRestic) => Promise<T>): Promise<T> {
     const { address, kind } = parseTarget(this.#access.address)
@@ -238,10 +266,10 @@ async function listOf<T>(run: RunRestic, args: readonly string[], fatal: RegExp)
   return list
 }
 
-/** For `catch`: returns null for an error with this code, and throws any other again. */
-function unless(code: ResticErrorCode): (error: unknown) => null {
+/** For `catch`: returns null for an error with one of these codes, and throws any other again. */
+function unless(...codes: ResticErrorCode[]): (error: unknown) => null {
   return (error) => {
-    if (error instanceof ResticError && error.code === code) return null
+    if (error instanceof ResticError && codes.includes(error.code)) return null
     throw error
   }
 }

@@ -99,6 +99,11 @@ export class HostRestic implements Restic {
     return this.#helpers.demand({ ...command, mounts: [mountOf(place, PLACE_PATH)], capabilities }, signal)
   }
 
+  carryExcluded(...[pool, folders, excludes, signal]: Parameters<Restic['carryExcluded']>): Promise<void> {
+    const command = this.#helpers.commandFor('carryExcluded', folders, excludes)
+    return this.#helpers.demand({ ...command, mounts: [mountOf({ path: pool }, PLACE_PATH)] }, signal)
+  }
+
   sweep(signal: AbortSignal): Promise<void> {
     return abortable(this.#helpers.prepare(), signal)
   }

@@ -109,6 +109,19 @@ export function sftpCleanup(folder: SftpFolder, access: RepositoryAccess): RootC
   return { ...sftpLogin(folder, access), command: ['sh', '-c', script, 'sh', batch], hasNetwork: true }
 }
 
+/** Returns a command that moves packs into the folder `damaged` of their repository. */
+export function sftpSetAside(
+  folder: SftpFolder,
+  access: RepositoryAccess,
+  packs: readonly string[],
+): RootCommand {
+  const moves = packs.map((pack) => `rename data/${pack.slice(0, 2)}/${pack} damaged/${pack}`)
+  // The dash lets sftp go on if the folder exists.
+  const batch = [`cd ${shellQuote(join(folder.path, access.name))}`, '-mkdir damaged', ...moves]
+  const script = String.raw`printf '%s\n' "$@" | timeout 300 sftp -F ssh_config -b - origin`
+  return { ...sftpLogin(folder, access), command: ['sh', '-c', script, 'sh', ...batch], hasNetwork: true }
+}
+
 /** Returns the key that a server shows now, preferably the one whose fingerprint ssh would print. */
 export async function shownHostKey({ host, port }: SftpFolder): Promise<string | null> {
   const keys = await scanHostKeys(`ssh://${isIPv6(host) ? `[${host}]` : host}:${port}/backups`).catch(

@@ -3,6 +3,7 @@
 import { encodeError } from './errors.ts'
 import { examineNames } from './helper/contents.ts'
 import { compareFiles, editFiles } from './helper/edits.ts'
+import { carryExcluded } from './helper/excluded.ts'
 import { findImmovablePaths, identifyFiles } from './helper/immovable.ts'
 import { listStored } from './helper/listing.ts'
 import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './helper/names.ts'
@@ -25,7 +26,7 @@ const TASKS = {
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
   ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames, examineNames },
   ...{ findImmovablePaths, identifyFiles },
-  ...{ surveyParts, lookAt, putInPlace, listStored, compareFiles, editFiles },
+  ...{ surveyParts, carryExcluded, lookAt, putInPlace, listStored, compareFiles, editFiles },
 }
 export type BackupHelperTasks = typeof TASKS
 

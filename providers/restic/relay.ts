@@ -14,6 +14,14 @@ import { decodeError, ResticError } from './errors.ts'
 
 type Dial = (signal: AbortSignal, onWaiting: () => void) => Promise<Socket>
 
+interface StoredRepository {
+  readonly name: string
+  /** The folder that the target names; null for the store's own. */
+  readonly path: string | null
+  /** As in `ResticCall`. */
+  readonly refusesBare?: boolean | undefined
+}
+
 interface Relay {
   /** The repository, as restic takes it. */
   readonly url: string
@@ -47,7 +55,7 @@ export function splice(one: Socket, other: Socket): void {
  */
 export async function withRelay<T>(
   dial: Dial,
-  { name, path }: { readonly name: string; readonly path: string | null },
+  { name, path, refusesBare }: StoredRepository,
   signal: AbortSignal,
   work: (relay: Relay, signal: AbortSignal) => Promise<T>,
   openMs = OPEN_MS,
@@ -78,7 +86,11 @@ export async function withRelay<T>(
   const server = relayServer(auth, (socket) => passOn(socket).catch(fail))
   server.on('connection', keep).on('error', fail)
   try {
-    const query = new URLSearchParams({ name, ...(path !== null && { path }) })
+    const query = new URLSearchParams({
+      name,
+      ...(path !== null && { path }),
+      ...(refusesBare && { refusesBare: '' }),
+    })
     const opening = connect().then((socket) => openSession(socket, auth, query, fail, onWaiting))
     opening.catch(fail)
     const closeSession = await abortable(opening, ended).finally(() => ended.throwIfAborted())

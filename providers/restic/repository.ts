@@ -18,6 +18,8 @@ export interface RepositoryAccess {
 export interface RepositoryProbe {
   /** `missing`: the target can be reached, and has no repository of this name. */
   readonly state: 'missing' | 'opens'
+  /** The target is an empty folder on the system disk of its host, as the mount point of a missing disk is. */
+  readonly isBare?: true
   /** The key that an SFTP server has shown. */
   readonly hostKey: string | null
 }
@@ -93,6 +95,11 @@ export interface Repository {
   expire(tag: string, keep: Retention, signal: AbortSignal): Promise<number>
   /** Deletes the data that no restic snapshot needs. It also works on a target that is nearly full. */
   prune(signal: AbortSignal): Promise<void>
+  /**
+   * Reads all data, and takes the damaged and missing packs out of the index. Returns how many were damaged. A `save` without a parent
+   * then uploads their contents again.
+   */
+  repair(signal: AbortSignal): Promise<number>
   /** Returns the paths below `BACKUP_ROOT` of the files whose names match one of these patterns. */
   find(id: string, names: readonly string[], signal: AbortSignal): Promise<readonly string[]>
   /** Tells what a restic snapshot has at a path, and lists it if it is a folder. It follows no link. Returns null without such a snapshot. */
@@ -125,6 +132,14 @@ export interface PathSwap {
   readonly kept: string
 }
 
+/** A data item whose present and restored files are in one pool. `from` and `to` are relative to the pool. */
+export interface CarriedFolder {
+  /** Below `BACKUP_ROOT`. */
+  readonly path: string
+  readonly from: string
+  readonly to: string
+}
+
 /** restic on this host, and the work on files around it that needs root. All methods throw ResticError or DockerError. */
 export interface Restic {
   /** @param isProof nothing is taken from this host's cache, which could hide damage, and restored files are read again and compared */
@@ -148,6 +163,16 @@ export interface Restic {
       readonly takesOwners: boolean
       readonly boundPaths?: readonly string[]
     },
+    signal: AbortSignal,
+  ): Promise<void>
+  /**
+   * Copies the files that these patterns of restic exclude, except the journals of databases. It overwrites nothing, and may be repeated.
+   * @param pool the path of the pool on this host
+   */
+  carryExcluded(
+    pool: string,
+    folders: readonly CarriedFolder[],
+    excludes: readonly string[],
     signal: AbortSignal,
   ): Promise<void>
   /** Removes the containers of a killed agent, which may hold volumes. All other work does so by itself. */

@@ -28,6 +28,8 @@ export interface ResticCall extends Omit<RootCommand, 'command' | 'env' | 'hasNe
   readonly harmless?: RegExp
   /** restic gets an empty cache, which is deleted afterwards. */
   readonly skipsCache?: boolean
+  /** A store throws `RESTIC_BARE` if the target is an empty folder on its system disk. */
+  readonly refusesBare?: boolean
   /** restic waits while a promise that this returns is pending. */
   readonly onOutput?: (bytes: Buffer) => void | Promise<void>
   readonly onComplaint?: (line: string) => void
@@ -91,6 +93,11 @@ export class ResticRunner {
     }
   }
 
+  /** Returns the function that connects to the store of a host, or with null to that of this host. */
+  dialerOf(node: string | null): (closed: AbortSignal, onWaiting: () => void) => Promise<Socket> {
+    return (closed, onWaiting) => this.#dial(node ?? this.node, closed, onWaiting)
+  }
+
   async #reach(access: RepositoryAccess, given: ResticCall, signal: AbortSignal): Promise<number> {
     const target = parseTarget(access.address)
     const call = { ...given, hosts: await multicastHostsOf(target) }
@@ -101,9 +108,8 @@ export class ResticRunner {
       demandProgram('ssh', this.node)
       return this.#execute(sftpLogin(target, access), password, call, signal)
     }
-    const dial = (closed: AbortSignal, onWaiting: () => void): Promise<Socket> =>
-      this.#dial(target.node ?? this.node, closed, onWaiting)
-    return withRelay(dial, { name, path: target.path }, signal, ({ url, carriedBytes }, ended) => {
+    const stored = { name, path: target.path, refusesBare: call.refusesBare }
+    return withRelay(this.dialerOf(target.node), stored, signal, ({ url, carriedBytes }, ended) => {
       // On a slow line, the buffers of the sockets drain long after restic's last write.
       const steps = (): number => carriedBytes() + (call.steps?.() ?? 0)
       return this.#execute({ env: { RESTIC_REPOSITORY: url } }, password, { ...call, steps }, ended)

@@ -11,6 +11,8 @@ export const RESTIC_SINCE = {
   format2: '0.14',
   /** Links whose targets are not UTF-8. */
   rawLinks: '0.16',
+  /** `repair packs`, without a feature flag. */
+  repairPacks: '0.17',
   excludeXattr: '0.18',
 } as const
 

@@ -66,6 +66,8 @@ export interface QueueState {
   readonly running: TaskRun | null
   /** By key. */
   readonly tasks: Readonly<Record<string, TaskState>>
+  /** What the queue has learnt outside of its runs. Earlier releases keep this field without reading it. */
+  readonly facts?: Readonly<Record<string, string>>
 }
 
 export const NEW_QUEUE: QueueState = { running: null, tasks: {} }

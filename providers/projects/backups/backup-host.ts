@@ -25,6 +25,7 @@ export interface BackupHost extends DataHost {
   readonly refresh: (signal: AbortSignal) => Promise<void>
   /** Tells whether all members know fingerprints. An older host would never begin the verification that one calls for. */
   readonly knowsFingerprints: () => boolean
+  readonly clusterId: () => string
   /** Milliseconds since 1970. */
   readonly wall: () => number
 }

@@ -6,6 +6,7 @@
 import { ResticError } from '../../restic/errors.ts'
 import { parseTarget } from '../../restic/target.ts'
 import {
+  NEW_QUEUE,
   type QueuedTask,
   type QueueState,
   type TaskOutcome,
@@ -13,12 +14,15 @@ import {
   taskStateOf,
 } from '../../schedules/queue.ts'
 import { failureOf } from '../../schedules/task-runner.ts'
+import { claimFor } from '../model/backups/ownership.ts'
+import { backupQueueOf } from '../model/backups/policy.ts'
 import { backupsIn, type StoredBackup } from '../model/backups/tags.ts'
 import { withAddress } from '../model/wording.ts'
 import { type Cluster, isLost, statusOf } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { repositoryAccessOf } from './access.ts'
 import type { BackupHost } from './backup-host.ts'
+import { claimantOf, takenOver } from './ownership.ts'
 import { type BackupTask, upHostsOf } from './tasks.ts'
 
 /** It has the key of the backup task that it is about. */
@@ -68,7 +72,7 @@ export function checkTasksOf(
 
 /** Returns the outcome of each check, and never rejects. Its facts are `saved`, which names the backup, and `isLasting`. */
 export async function checkTargets(
-  host: Pick<BackupHost, 'restic' | 'store'>,
+  host: Pick<BackupHost, 'restic' | 'store' | 'clusterId'>,
   name: string,
   tasks: readonly CheckTask[],
   { cluster, signal }: { readonly cluster: Cluster; readonly signal: AbortSignal },
@@ -86,9 +90,12 @@ export async function checkTargets(
       return backupsIn(await repository.resticSnapshots(signal).catch(rethrowAsVanished))
     }
     const reading = read()
+    const queue = host.store.queues.values.get(backupQueueOf(name)) ?? NEW_QUEUE
+    const claimant = claimantOf(host.clusterId(), name, target, queue)
     for (const task of same) {
       const outcome = await reading.then(
-        (backups) => outcomeOf(task, backups),
+        (backups) =>
+          claimFor(backups, claimant) === null ? takenOver(name, address) : outcomeOf(task, backups),
         (error) => failedBy(error, address),
       )
       // The failure of a check that was cancelled says nothing about the backup.

@@ -1,11 +1,25 @@
+import { randomBytes } from 'node:crypto'
 import { ResticError } from '../../restic/errors.ts'
-import { NEW_QUEUE, withResults } from '../../schedules/queue.ts'
-import { backupQueueOf } from '../model/backups/policy.ts'
+import { NEW_QUEUE, type QueueState, taskStateOf, withResults } from '../../schedules/queue.ts'
+import { type BackupTarget, backupQueueOf } from '../model/backups/policy.ts'
 import type { BackupHost } from './backup-host.ts'
+import type { BackupTask } from './tasks.ts'
+
+/** Returns the id of the last report of damage in the repository of a target; undefined if there has been none. */
+export function damageOf({ facts }: QueueState, { id }: Pick<BackupTarget, 'id'>): string | undefined {
+  return facts?.[`damage/${id}`]
+}
+
+/** Tells whether damage has been reported since the last backup of a task that has repaired its repository and read all files again. */
+export function needsRepair(queue: QueueState, { key, target }: Pick<BackupTask, 'key' | 'target'>): boolean {
+  const damage = damageOf(queue, target)
+  return damage !== undefined && taskStateOf(queue, key).lastOk?.facts?.repaired !== damage
+}
 
 /**
- * Counts damage that a reader has met as a failed verification of that target, which is repeated like any other. Does nothing for other
- * errors, or if verifications are off. It never rejects, because the reader has its own error to report.
+ * Reports damage that a reader has met, so that the next backup repairs the repository. No backup begins at once, because the reader
+ * may be restoring data that are broken now. The report also counts as a failed verification, which is repeated like any other.
+ * Does nothing for other errors. It never rejects, because the reader has its own error to report.
  * @param name of the policy
  * @param address of the target; a path may have the name of its host in front
  */
@@ -15,11 +29,13 @@ export async function noteDamage(
   error: unknown,
   signal: AbortSignal,
 ): Promise<void> {
-  if (!(error instanceof ResticError) || error.code !== 'RESTIC_DAMAGED') return
+  if (!(error instanceof ResticError) || !['RESTIC_DAMAGED', 'RESTIC_INCOMPLETE'].includes(error.code)) return
   const target = store.backups.values
     .get(name)
     ?.targets.find((each) => each.address === address || address.endsWith(`:${each.address}`))
-  if (target === undefined || target.verifyEveryMs === null) return
+  if (target === undefined) return
+  // Missing data may only have been pruned during the reading.
+  const isDisproved = error.code === 'RESTIC_DAMAGED' && target.verifyEveryMs !== null
   const failure = { isOk: false, text: error.message, node, startedMs: wall(), endedMs: wall() }
   await store.queues
     .at(backupQueueOf(name))
@@ -27,9 +43,15 @@ export async function noteDamage(
       ({ value }) => {
         const state = value ?? NEW_QUEUE
         const disproved = Object.entries(state.tasks).flatMap(([key, { last }]) =>
-          key.startsWith(`verify/${target.id}/`) && last?.isOk ? key : [],
+          isDisproved &&
+          key.startsWith(`verify/${target.id}/`) &&
+          last?.isOk &&
+          !state.running?.tasks.includes(key)
+            ? key
+            : [],
         )
-        return disproved.length === 0 ? undefined : withResults(state, disproved, () => failure)
+        const facts = { ...state.facts, [`damage/${target.id}`]: randomBytes(4).toString('hex') }
+        return withResults({ ...state, facts }, disproved, () => failure)
       },
       { signal },
     )

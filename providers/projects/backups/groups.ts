@@ -7,6 +7,7 @@ import { modeOf } from '../model/mode.ts'
 import type { Project } from '../model/project.ts'
 import { liveVersions, recordsAtHomes, versionOf } from '../model/record.ts'
 import { refused } from '../schedule/placement-change.ts'
+import { namesItem } from './libraries.ts'
 import type { SavedGroup, SavedSplit } from './manifest.ts'
 import { localKeysOf } from './selection.ts'
 import { savedGroupsOf, savedVersionOf } from './tasks.ts'
@@ -24,8 +25,8 @@ export function presentKeysOf(record: Project): readonly string[] {
 }
 
 /**
- * Leaves out the dumps and exclusions that are meant for another group. The name of another group's volume would otherwise exclude
- * all files with that name.
+ * Leaves out the dumps and exclusions that are meant for another group, or for an item outside the pool. The name of such a volume
+ * would otherwise exclude all files with that name.
  */
 export function choicesFor(
   record: Project,
@@ -35,9 +36,14 @@ export function choicesFor(
   const others = savedGroupsOf(projectOf(record), records).filter(({ name }) => name !== record.name)
   const services = others.flatMap((each) => liveVersions(each)[0]?.shape.services ?? [])
   const keys = others.flatMap(presentKeysOf)
+  const outside = [record, ...others].flatMap(({ excluded = [] }) => excluded)
   return {
     dumps: dumps.filter(({ service }) => !services.some(({ name }) => name === service)),
-    excludes: excludes.filter((pattern) => !keys.includes(`volume:${signOf(pattern).rest.split('/')[0]}`)),
+    excludes: excludes.filter(
+      (pattern) =>
+        !keys.includes(`volume:${signOf(pattern).rest.split('/')[0]}`) &&
+        !outside.some(({ key }) => namesItem(pattern, key)),
+    ),
   }
 }
 

@@ -10,6 +10,7 @@ import {
 } from '../../schedules/queue.ts'
 import { type Cluster, isLost } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
+import { needsRepair } from './damage.ts'
 import type { BackupTask } from './tasks.ts'
 
 /** The worst comes first. `partly-verified`: the files were compared and the dumps were loaded, but the application did not get healthy. */
@@ -48,14 +49,23 @@ export function standingOf(
   const standings = tasks.flatMap(
     (each) => (each.covers?.includes(task.key) && verifiedBy(each, queue)) || [],
   )
-  return standings.sort((a, b) => STANDINGS.indexOf(a.state) - STANDINGS.indexOf(b.state))[0] ?? null
+  const [worst] = standings.sort((a, b) => STANDINGS.indexOf(a.state) - STANDINGS.indexOf(b.state))
+  if (worst !== undefined || !needsRepair(queue, task)) return worst ?? null
+  return { state: 'not-verified', reason: 'a reader has met damage, which the next backup repairs' }
 }
 
 /** Returns why the last backup of a task cannot be read, once that is certain or has lasted; otherwise null. */
 export function lastingLossOf(task: BackupTask, records: BackupRecords): string | null {
   const check = failedCheckOf(task, records)
   const { failures } = taskStateOf(records.checks, task.key)
+  if (check?.facts?.isTakenOver) return null
   return check && (check.facts?.isLasting || failures > FAILURES_TOLERATED) ? check.text : null
+}
+
+/** Tells whether the last backup or check of a task has found that another cluster owns the repository. */
+export function isTakenOver(task: BackupTask, records: BackupRecords): boolean {
+  const results = [taskStateOf(records.queue, task.key).last, failedCheckOf(task, records)]
+  return results.some((each) => each?.facts?.isTakenOver !== undefined)
 }
 
 /** Returns the failure of a verification unless it is out of date: the backups have changed, or the user has turned verifications off since. */
@@ -102,7 +112,7 @@ function verifiedBy(task: BackupTask, queue: QueueState): BackupStanding | null 
         }
   }
   if (task.schedule === null) return null
-  const change = last === null ? '' : 'its mounts, dumps or database images have changed, and '
+  const change = last?.isOk !== true ? '' : 'its mounts, dumps or database images have changed, and '
   const now = queue.running?.tasks.includes(task.key)
     ? 'is under way'
     : `is due${task.obstacle ? `, but ${task.obstacle}` : ''}`

@@ -106,7 +106,7 @@ export function backupTasksOf(
   return [...backups, ...verifications]
 }
 
-/** Has a verification wait until the backups that it restores are there, and makes it due when their fingerprints change. */
+/** Has a verification wait until the backups that it restores are there, and makes it due when their fingerprints change or after a repair. */
 function verificationOf(
   task: BackupTask,
   covered: readonly BackupTask[],
@@ -122,7 +122,9 @@ function verificationOf(
   // A user may know of backups that another cluster has written.
   const isIncomplete =
     !taskStateOf(state, task.key).isRequested && (results.includes(null) || versions.size > 1)
-  const fingerprints = results.flatMap((each) => each?.facts?.fingerprint ?? [])
+  const fingerprints = results.flatMap((each) =>
+    [each?.facts?.fingerprint ?? [], each?.facts?.repaired ?? []].flat(),
+  )
   return {
     ...task,
     ...((isIncomplete || covered.some(isComing)) && hindered('it waits for a backup')),

@@ -18,6 +18,8 @@ import { unlessMissing } from './host-files.ts'
 import { FILE_TYPES, StoreSession } from './store-session.ts'
 
 const FILE = new RegExp(`^/(?:config|(${FILE_TYPES.join('|')})/([0-9a-f]{64})?)$`)
+/** The agent posts this itself, for a repair. */
+const DAMAGED_PACK = /^\/damaged\/([0-9a-f]{64})$/
 /** Longer than restic keeps an idle connection, and than its agent waits for a disk. */
 const SILENCE_MS = 150_000
 
@@ -52,6 +54,7 @@ async function holdSession(
   const { pathname, searchParams } = new URL(request.url ?? '', 'http://store')
   if (pathname !== '/session') return void response.writeHead(403).end()
   const session = await StoreSession.open(dataDir, searchParams.get('path'), searchParams.get('name') ?? '')
+  if (searchParams.has('refusesBare')) await session.refuseBareFolder()
   sessions.set(request.headers.authorization, { session, failures: response })
   response.flushHeaders()
   await finished(request.resume()).catch(() => {})
@@ -67,7 +70,9 @@ async function answer(
 ): Promise<void> {
   const { method, url = '', headers } = request
   const [match, type = 'config', id = ''] = FILE.exec(url) ?? []
+  const [, damaged] = DAMAGED_PACK.exec(url) ?? []
   if (method === 'POST' && url === '/?create=true') await session.create()
+  else if (method === 'POST' && damaged !== undefined) await session.setAside(damaged)
   else if (match === undefined) response.writeHead(404)
   else if (url.endsWith('/'))
     response

@@ -5,13 +5,24 @@ import { basename, dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { sized } from '../../../runtime/words.ts'
+import { isWithin } from '../../helpers/mounts.ts'
 import { reserveBytes } from '../../pools/helper/space.ts'
 import { ResticError } from '../errors.ts'
-import { createFolder, resolveMounted, statIfThere, syncFolder, unlessMissing } from './host-files.ts'
+import {
+  createFolder,
+  hostPathOf,
+  mountedPaths,
+  resolveMounted,
+  statIfThere,
+  syncFolder,
+  unlessMissing,
+} from './host-files.ts'
 
 export const FILE_TYPES = ['data', 'index', 'keys', 'locks', 'snapshots']
 /** Holds files while they arrive. restic ignores this folder. */
 const PARTIAL = 'tmp'
+const DAMAGED = 'damaged'
+const SYSTEM_MOUNTS = ['/', '/home', '/run', '/tmp', '/var']
 /** Another host may write to the same network share, so only old partial files are certainly abandoned. */
 const ABANDONED_MS = 10 * 60_000
 const BUFFER_BYTES = 1024 * 1024
@@ -21,12 +32,15 @@ const creations = new SerialQueue()
 /** The access of one run of restic to a repository on this host, which has the layout of restic's local backend. */
 export class StoreSession {
   readonly #folder: string
+  /** The target names the folder above it. */
+  readonly #isNamed: boolean
   /** What must not outlast the run: its locks, and the key of a repository that it has not finished creating. */
   readonly #transient = new Set<string>()
   #isClosed = false
 
-  private constructor(folder: string) {
+  private constructor(folder: string, isNamed: boolean) {
     this.#folder = folder
+    this.#isNamed = isNamed
   }
 
   /** @param path the folder that the target names; null for the default one in `dataDir` */
@@ -39,7 +53,17 @@ export class StoreSession {
         'RESTIC_AWAY',
         `the folder "${path}" does not exist; mount its disk, or create it`,
       )
-    return new StoreSession(join(parent, name))
+    return new StoreSession(join(parent, name), path !== null)
+  }
+
+  /** @throws ResticError `RESTIC_BARE` if the target is an empty folder on a file system of the system, as the mount point of a missing disk is */
+  async refuseBareFolder(): Promise<void> {
+    const parent = dirname(this.#folder)
+    const mounts = mountedPaths().filter((point) => isWithin(parent, point))
+    const nearest = mounts.sort((a, b) => b.length - a.length)[0] ?? ''
+    if (!this.#isNamed || !SYSTEM_MOUNTS.includes(hostPathOf(nearest))) return
+    if ((await readdir(parent)).length === 0)
+      throw new ResticError('RESTIC_BARE', `"${hostPathOf(parent)}" is an empty folder on the system disk`)
   }
 
   /** @param id empty for the type `config` */
@@ -91,6 +115,14 @@ export class StoreSession {
     this.#transient.delete(path)
     // After a power cut, no index or restic snapshot may come back whose data were deleted.
     if (type === 'index' || type === 'snapshots') await syncFolder(dirname(path))
+  }
+
+  /** Moves a pack to where restic does not look. */
+  async setAside(id: string): Promise<void> {
+    const [pack, kept] = [this.pathOf('data', id), this.pathOf(DAMAGED, id)]
+    await createFolder(dirname(kept))
+    await rename(pack, kept)
+    for (const file of [kept, pack]) await syncFolder(dirname(file))
   }
 
   /** Drops the locks of the run, which cannot reach the repository any more. Never rejects. */

@@ -85,6 +85,8 @@ export const WIPE: readonly Scene<ProjectSite>[] = [
         await backups.command('setup --projects')
         await backups.setSecret(S3)
         await backups.restoreFrom(S3)
+        // The schedule comes back too, and its first backup stops a project without a standby.
+        await backups.backUp()
       })
       await site.start()
     },

@@ -28,6 +28,8 @@ export interface NamedTarget {
 export interface PolicyChange {
   /** Adds or changes this target. Without it, the schedules and the retention apply to all targets. */
   readonly to?: NamedTarget | undefined
+  /** With `to`: if another cluster owns the repository, this one takes its place. */
+  readonly takesOver?: boolean | undefined
   /** Makes the target with this address a former one, or forgets a former one. Its repository stays. */
   readonly remove?: string | undefined
   readonly everyMs?: number | null | undefined

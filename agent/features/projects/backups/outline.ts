@@ -1,19 +1,28 @@
 /* What the backups of a policy will save and leave out, for the plan. */
 
+import { posix } from 'node:path'
 import { requireExcludable } from '../../../../providers/projects/backups/exclusions.ts'
 import { choicesFor, presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
+import {
+  decliningFlags,
+  unsavedKeysOf,
+  unsavedText,
+} from '../../../../providers/projects/backups/libraries.ts'
 import { selectionOf } from '../../../../providers/projects/backups/selection.ts'
 import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import type { BackupPolicy, DatabaseDump } from '../../../../providers/projects/model/backups/policy.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
+import { excludedOf } from '../../../../providers/projects/model/pool-contents.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { liveVersions, mountedBy, recordsAtHomes } from '../../../../providers/projects/model/record.ts'
 import type { Version } from '../../../../providers/projects/model/version.ts'
 import { serverScriptsOf } from '../../../../providers/projects/runner/dumps/recipes.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import { type ParsedTarget, parseTarget, type SftpFolder } from '../../../../providers/restic/target.ts'
 import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
 import { distinct } from '../../../../runtime/json.ts'
-import { lasting } from '../../../../runtime/words.ts'
+import { capitalized, lasting } from '../../../../runtime/words.ts'
+import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { BackupsContext, ResticHost } from './context.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
 import { locationOf, resticGapOf } from './restic-hosts.ts'
@@ -26,13 +35,17 @@ const SHORT_MS = 13 * 60_000
 
 /** Returns what is saved and left out. @throws ProjectError `PRJ_REFUSED` if the dumps or the new exclusions do not fit the project */
 export function outlineOf(
-  { store }: BackupsContext,
+  context: BackupsContext,
   policy: BackupPolicy,
   change: PolicyChange,
 ): Omit<PolicyOutline, 'needsPassword'> {
+  const { store } = context
   const groups = savedGroupsOf(policy.name, store.projects.values.values())
   if (groups.length === 0) return { policy, method: null, saved: [], omitted: [] }
-  requireExcludable(change.excludes ?? [], groups.flatMap(presentKeysOf))
+  requireExcludable(change.excludes ?? [], [
+    ...groups.flatMap(presentKeysOf),
+    ...excludableLibraries(context, groups.flatMap(excludedOf)),
+  ])
   const outlines = groups
     .flatMap(recordsAtHomes)
     .map((each) => outlineOfGroup(each, choicesFor(each, groups, policy), policy, change))
@@ -98,21 +111,38 @@ export function targetOutlineOf(
     const writers = tasks.flatMap(({ target, node }) => (target.address === address && node) || [])
     return { address, location: locationOf(address, policy.name, hosts, [...new Set(writers)]) }
   })
+  const unsaved = unsavedKeysOf(groupsOf(policy.name, clusterOf().projects), policy.excludes)
   const gaps = [...hosts].flatMap(([node, host]) => resticGapOf(node, host) ?? [])
   const notes = [
     ...gaps.slice(0, NOTED_HOSTS_MAX),
     gaps.length > NOTED_HOSTS_MAX &&
       `${gaps.length - NOTED_HOSTS_MAX} more hosts have no restic or an old one.`,
     ...targetWarnings(change),
+    unsaved.length > 0 &&
+      `${capitalized(unsavedText(unsaved))}. If it needs none, say so with ${decliningFlags(policy, unsaved)}; \`status\` warns until then.`,
   ]
   return { repositories, notes: notes.flatMap((note) => note || []) }
 }
 
+/** Returns the keys of those items outside a pool that an exclusion may name. An earlier release would take a volume's name for that of any file. */
+export function excludableLibraries(
+  { levels }: Pick<BackupsContext, 'levels'>,
+  items: readonly { readonly key: string }[],
+): readonly string[] {
+  return items.flatMap(({ key }) =>
+    key.startsWith('volume:') && levels.refusal(LEVEL.trash) !== null ? [] : key,
+  )
+}
+
 /** Warns of intervals and targets that may not do what the user expects. */
 export function targetWarnings(change: PolicyChange): readonly string[] {
+  const target = change.to && parseTarget(change.to.address)
   const short = [change.everyMs, change.verifyEveryMs].find((ms) => ms && ms < SHORT_MS)
   return [
     short && `The interval is ${lasting(short)}, because m means minutes there. For a month, write 30d.`,
+    target?.kind === 'sftp' &&
+      !target.path.startsWith('/') &&
+      `The folder ${JSON.stringify(target.path)} is below the home folder of ${target.user}. For an absolute path, write ${absoluteAddressOf(target)}.`,
     /^s3:.*\.backblazeb2\.com\b/.test(change.to?.address ?? '') &&
       'Backblaze only hides deleted files. Set the lifecycle of the bucket to keep only the last version, or --keep frees no space.',
   ].flatMap((warning) => warning || [])
@@ -128,4 +158,9 @@ function standsFor(dump: DatabaseDump): NonNullable<PolicyOutline['leftOut']> {
     return [{ what: `${file} of "${service}"`, why: 'the dump stands for it and its journals' }]
   const why = 'the dump stands for it; its configuration files and all files beside it are saved'
   return serverScriptsOf(dump) ? [{ what: `the data folder of the server "${service}"`, why }] : []
+}
+
+/** A URL needs two slashes before an absolute path, which is easily missed. */
+function absoluteAddressOf({ address, path }: ParsedTarget & SftpFolder): string {
+  return address.slice(0, -path.length) + posix.join('/', path)
 }

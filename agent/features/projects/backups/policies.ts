@@ -1,7 +1,9 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
 import { presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
+import { foreignOwnerText } from '../../../../providers/projects/backups/ownership.ts'
 import { withMounts } from '../../../../providers/projects/backups/selection.ts'
 import { backupTasksOf, methodOf, savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
+import { judgeBareFolder } from '../../../../providers/projects/backups/unmounted.ts'
 import {
   type BackupPolicy,
   type BackupTarget,
@@ -16,16 +18,19 @@ import type { Project } from '../../../../providers/projects/model/project.ts'
 import { isRemoved, liveVersions, recordsAtHomes } from '../../../../providers/projects/model/record.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
 import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
+import { capitalized } from '../../../../runtime/words.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { requireTargetApart } from '../account/refusals.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'
+import { searchTargets } from './listing.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
 import { outlineOf, targetOutlineOf } from './outline.ts'
 import { storingPolicy, TARGETS_MAX, withSchedules, withTarget, withTime } from './policy-edits.ts'
 import { requestUnlessDue, requirePolicy, targetIn } from './requests.ts'
 import { resticHostsOf } from './restic-hosts.ts'
 import { needsSealing, withSealedDumps } from './sealed-dumps.ts'
+import { takeoverText, withTakeovers } from './takeovers.ts'
 import {
   addressOf,
   dataHostsOf,
@@ -57,11 +62,16 @@ export async function configure(
     change.to &&
       withOpenedTarget(context, name, change.to, async (named) => {
         const writer = writerOf(context, draft, named.target.address)
-        return { named, probe: await probeTarget(context, name, named, writer, call.signal) }
+        const probe = await probeTarget(context, name, named, writer, call.signal)
+        const doubt = probe.isBare && judgeBareFolder(context.store, name, named.target.address, writer)
+        const reached = { ...named, target: { ...named.target, hostKey: probe.hostKey } }
+        const search =
+          probe.state === 'opens' ? await searchTargets(context, name, [reached], call.signal) : null
+        return { named, probe, doubt, found: search?.found }
       }),
     resticHostsOf(context, call.signal),
   ])
-  const { named, probe } = opened ?? {}
+  const { named, probe, doubt, found = [] } = opened ?? {}
   const seals = needsSealing(context, draft.dumps)
   const hasExceptions = change.excludes?.some((pattern) => pattern.startsWith('!'))
   if (!change.dryRun) {
@@ -71,7 +81,10 @@ export async function configure(
   }
   const decide = (): WriteDecision<PolicyOutline> => {
     const target = named && { ...named.target, hostKey: probe?.hostKey ?? null }
-    const changed = changedPolicy(context, name, change, target, probe?.state === 'missing')
+    const edited = changedPolicy(context, name, change, target, probe?.state === 'missing')
+    const { policy: changed, taken } = withTakeovers(context, edited, found)
+    if (taken[0] !== undefined && !change.takesOver)
+      throw refused(`${foreignOwnerText(name, taken[0])}. A restore with --from takes them over too`)
     const { policy, operations: sealing } = seals
       ? withSealedDumps(context, changed)
       : { policy: changed, operations: [] }
@@ -80,9 +93,12 @@ export async function configure(
       ...sealing,
       ...(named ? sealingPassword(context, named) : []),
     ]
+    const { notes = [], ...places } = targetOutlineOf(context, policy, change, hosts)
+    const risks = [...(doubt ? [doubt] : []), ...taken.map(takeoverText)]
     const answer = {
       ...outlineOf(context, policy, change),
-      ...targetOutlineOf(context, policy, change, hosts),
+      ...places,
+      notes: [...notes, ...risks.map((text) => `${capitalized(text)}.`)],
       needsPassword: target?.password === '',
     }
     return change.dryRun ? { answer } : { answer, operations }

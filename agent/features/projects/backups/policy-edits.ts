@@ -80,7 +80,14 @@ export function withTarget(
   const target =
     kept && !isEmpty
       ? { ...TARGET_DEFAULTS, ...kept, ...access }
-      : newTarget({ ...(name === CLUSTER_POLICY && { verifyEveryMs: null }), ...kept, ...access }, nowMs)
+      : newTarget(
+          {
+            ...(name === CLUSTER_POLICY && { verifyEveryMs: null }),
+            ...(kept && without(kept, 'firstId')),
+            ...access,
+          },
+          nowMs,
+        )
   return {
     ...policy,
     // The policy of the cluster may have held only the password so far.

@@ -58,6 +58,8 @@ export function locationOf(
   const target = parseTarget(address)
   if (target.kind === 'path')
     return `${posix.join(target.path, name)} on the host with the data${writers.length > 0 ? `, now ${writers.join(', ')}` : ''}`
+  if (target.kind === 'sftp' && !target.path.startsWith('/'))
+    return `${posix.join('~', target.path, name)} on ${target.host}`
   if (target.kind !== 'peer') return `${target.address.replace(/\/$/, '')}/${name}`
   const folder = target.path ?? posix.join(hosts.get(target.node)?.dataDir ?? 'projects.data_dir', '.backups')
   return `${posix.join(folder, name)} on ${target.node}`

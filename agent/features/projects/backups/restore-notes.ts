@@ -222,7 +222,7 @@ function exclusionNotes(
   const hasPool = old !== null && isPooled(old) && [dataHolderOf(old), old.standby.node].includes(to)
   const present = old === null || isPooled(old) ? {} : (homeOf(old, to)?.places ?? {})
   return [
-    `The backup has excluded ${excludes.join(', ')}. Those files are not restored, and not deleted from the old data.`,
+    `The backup has excluded ${excludes.join(', ')}. ${hasPool ? `Those files stay as ${to} has them now, except the journals of databases.` : 'Those files are not restored, and not deleted from the old data.'}`,
     ...outermost(items)
       .filter(({ isExcluded }) => isExcluded)
       .map(({ key }) => {

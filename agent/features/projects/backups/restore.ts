@@ -24,6 +24,7 @@ import { refused } from '../../../../providers/projects/schedule/placement-chang
 import { contentOf } from '../../../../providers/projects/schedule/versions.ts'
 import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
+import { capitalized } from '../../../../runtime/words.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { formerDataOf, requireUnusedFor } from '../account/refusals.ts'
 import { inquireAddress } from '../addresses/plan.ts'
@@ -41,9 +42,11 @@ import type { BackupRestoreOrder, BegunRestore, ListedBackup } from './operation
 import { storingPolicy } from './policy-edits.ts'
 import { resticGapOf, resticHostsOf } from './restic-hosts.ts'
 import { restoreNotes } from './restore-notes.ts'
+import { canaryNotes, regroupingNotes } from './restore-risks.ts'
 import { newestSettings, type RestoredPolicy, restoredPolicy, scheduleNotes } from './restored-policy.ts'
 import { importVersion } from './saved-version.ts'
 import { needsSealing, withSealedDumps } from './sealed-dumps.ts'
+import { takeoverText, withTakeovers } from './takeovers.ts'
 import { askRepository, dataHostsOf, sealingPassword } from './targets.ts'
 
 /** As `BackupOperations.restore`. */
@@ -165,7 +168,10 @@ export async function restoreBackup(
     const { policy: first = null, notes: targetNotes = [] } = firstPolicy() ?? {}
     const { policy, operations: sealing } =
       first && seals ? withSealedDumps(context, first) : { policy: first, operations: [] }
-    const targets = (policy ?? store.backups.values.get(name))?.targets ?? []
+    const present = policy ?? store.backups.values.get(name)
+    const { policy: owning, taken = [] } =
+      present && !isolation ? withTakeovers(context, present, search.found) : {}
+    const targets = present?.targets ?? []
     const used = listingOf(search).backups.filter(({ id }) => sources.some((each) => each.found.id === id))
     const answer = {
       project,
@@ -176,6 +182,12 @@ export async function restoreBackup(
         ...restoreNotes(records, sources, { problems: search.problems, targets, keepsVersion }, cluster),
         ...(policy ? scheduleNotes(policy, cluster.nowMs) : []),
         ...targetNotes,
+        ...taken.map(
+          (address) =>
+            `${capitalized(takeoverText(address))}. If that cluster is still in use, restore a copy with --as instead.`,
+        ),
+        ...canaryNotes(sources, search),
+        ...(isolation ? [] : regroupingNotes(name, records, sources, cluster.projects)),
         ...new Set(records.flatMap(({ move }) => (move && gapOn(move.to)) ?? [])),
         ...new Set(
           records.flatMap(({ move }) =>
@@ -195,7 +207,7 @@ export async function restoreBackup(
       operations: [
         ...(keepsVersion ? [] : operations),
         ...sealingPassword(context, found),
-        ...(policy ? [storingPolicy(context, policy), ...sealing] : []),
+        ...(owning && (policy || taken.length > 0) ? [storingPolicy(context, owning), ...sealing] : []),
       ],
     }
   }

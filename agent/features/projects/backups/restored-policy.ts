@@ -66,12 +66,19 @@ export function restoredPolicy(
   }
   const notes: string[] = []
   const targets = saved.targets.flatMap((each): BackupTarget | [] => {
-    const settings = without(without(each, 'passwordNumber'), 'passwordSecret')
+    const {
+      id,
+      firstId = id,
+      takesOver: _term,
+      passwordNumber: _number,
+      passwordSecret: _secret,
+      ...settings
+    } = each
     if (each === own) return newTarget({ ...settings, ...found.target }, nowMs)
     const password =
       each.passwordNumber === own.passwordNumber ? found.target.password : knownPassword(context, each)
     const lack = lackOf(context, each) ?? (password === undefined ? 'this cluster lacks its password' : null)
-    if (lack === null && password !== undefined) return newTarget({ ...settings, password }, nowMs)
+    if (lack === null && password !== undefined) return newTarget({ ...settings, firstId, password }, nowMs)
     const flags = [
       `--to ${shellQuote(each.address)}`,
       each.secret !== null && `--secret ${each.secret}`,

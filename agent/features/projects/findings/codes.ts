@@ -458,9 +458,25 @@ export const PROJECT_CODES = {
     severity: 'warn',
     afterMs: 600_000,
     meaning:
-      'A project was restored from a target that this cluster did not know. A restore schedules no backups, because the old cluster may still write to that target.',
+      'A project was restored from a backup of an earlier release, which does not say how often backups ran or how long they were kept.',
     remedy:
       'Once the old cluster is off, run `sudo constellation projects backup NAME --every 1d`. To back up only on request, give `--every never`.',
+  },
+  'project-backup-taken-over': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'Another cluster owns the repository of a project, or that of the cluster, because it has restored from there or was told to take it over. This cluster writes no more backups to that target.',
+    remedy:
+      'If this cluster is still in use, take the target back with `sudo constellation projects backup NAME --to TARGET --take-over`, or choose another. Otherwise drop it with `--remove`.',
+  },
+  'project-backup-incomplete': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'A project with backups has data that `--standby-exclude` keeps out of its pool. Backups read the pool, so none has those data.',
+    remedy:
+      'If the data need no backup, name them with `sudo constellation projects backup NAME --exclude PATH`, or under `exclude` in the file. To back them up, deploy with `--no-standby`, and then with a standby that includes them, or without one.',
   },
   'project-backup-same-host': {
     check: 'projects',

@@ -94,6 +94,7 @@ export function startOwnBackups(
     demandSpoolRoom: (bytes) => disk.demandRoom(bytes),
     refresh: (signal) => refresh(context, { signal }),
     knowsFingerprints: () => host.levels.refusal(LEVEL.backupProofs) === null,
+    clusterId: () => host.client.status().clusterId ?? '',
     wall: () => clock.wall(),
   }
   // An agent that was killed has left its spool behind.

@@ -1,6 +1,7 @@
 /* The restore of a backup for a project with a standby. The data become a pool snapshot, from which the next epoch begins. */
 
 import { posix } from 'node:path'
+import type { CarriedFolder, Restic } from '../../../restic/repository.ts'
 import type { MoveProgress } from '../../data/move/steps.ts'
 import { firstKeyOf } from '../../data/origins.ts'
 import type { DataLocations } from '../../data/places.ts'
@@ -14,17 +15,25 @@ import { epochOf, isPooled } from '../../model/pooled.ts'
 import type { DataPlace } from '../../model/project.ts'
 import { versionOf } from '../../model/record.ts'
 import type { Version } from '../../model/version.ts'
+import { exclusionOf } from '../exclusions.ts'
 import { type BackupItem, outermost } from '../manifest.ts'
 import { otherKeysOf } from './coverage.ts'
 
 /** Names the items that the staged data lack, because the backup has excluded them. */
 const EXCLUDED_FILE = `${STAGING}/excluded.json`
+/** Has the patterns of restic by which the backup has excluded files within its items. */
+const PATTERNS_FILE = `${STAGING}/excluded-files.json`
 
-/** Copies the restored data into the pool, beside the data that are in use. @throws ProjectError, PoolError, DockerError */
+/**
+ * Copies the restored data into the pool, beside the data that are in use.
+ * @param excludes of the backup, as the user has given them
+ * @throws ProjectError, PoolError, DockerError
+ */
 export async function stageInPool(
   attempt: PoolMoveAttempt,
   items: readonly BackupItem[],
   written: DataLocations,
+  excludes: readonly string[] = [],
 ): Promise<void> {
   const {
     keeper: { pool },
@@ -47,6 +56,9 @@ export async function stageInPool(
   await fillStaging(attempt, copies, true)
   const excluded = distinct.flatMap(({ key, isExcluded }) => (isExcluded ? key : []))
   await pool.files.writeText(EXCLUDED_FILE, JSON.stringify(excluded), signal)
+  const [keys, folders] = [items.map(({ key }) => key), outermost(items).map(({ path }) => path)]
+  const patterns = excludes.flatMap((given) => exclusionOf(given, keys, folders).patterns)
+  if (patterns.length > 0) await pool.files.writeText(PATTERNS_FILE, JSON.stringify(patterns), signal)
   await writeIndex(
     pool,
     STAGING,
@@ -59,7 +71,11 @@ export async function stageInPool(
 }
 
 /** Keeps the present as a pool snapshot, and offers the staged data. What the backup lacks stays as this host has it. @throws as `stageInPool` */
-export function offerStaged(attempt: PoolMoveAttempt, text: string): Promise<MoveProgress> {
+export function offerStaged(
+  attempt: PoolMoveAttempt,
+  text: string,
+  restic: Pick<Restic, 'carryExcluded'>,
+): Promise<MoveProgress> {
   const {
     keeper: { pool },
     project,
@@ -74,8 +90,11 @@ export function offerStaged(attempt: PoolMoveAttempt, text: string): Promise<Mov
     const copy = pool.bestCopy(project)
     const present = last === null ? copy && `snapshots/${copy.name}` : 'live'
     if (present !== undefined) {
-      const { copies, index } = await keptFrom(attempt, present)
+      const { copies, index, restored } = await keptFrom(attempt, present)
       await copyAll(attempt, copies, { direction: 'in', isFinal: true })
+      const patterns = await pool.files.readText(PATTERNS_FILE, signal)
+      if (patterns !== null)
+        await restic.carryExcluded(pool.files.path, restored, JSON.parse(patterns), signal)
       // The version of the backup may call an item disposable that has become local since.
       const local =
         versionOf(project, project.current)?.shape.data.filter(({ scope }) => scope === 'local') ?? []
@@ -97,11 +116,18 @@ function isHolder({ keeper, project, move }: PoolMoveAttempt): boolean {
   return isPooled(project) && move.from === move.to && keeper.pool.live.includes(epochOf(project))
 }
 
-/** Returns what must be copied from a subvolume because the backup has excluded it or lacks it, and the staged index with those items. */
+/**
+ * Returns what must be copied from a subvolume because the backup has excluded it or lacks it, and the staged index with those items.
+ * `restored` has the other items of the subvolume, within which the backup may have excluded files.
+ */
 async function keptFrom(
   { keeper: { pool }, project, move, signal }: PoolMoveAttempt,
   subvolume: string,
-): Promise<{ readonly copies: Parameters<typeof copyAll>[1]; readonly index: PoolIndex }> {
+): Promise<{
+  readonly copies: Parameters<typeof copyAll>[1]
+  readonly index: PoolIndex
+  readonly restored: readonly CarriedFolder[]
+}> {
   const [present, staged] = [await readIndex(pool, subvolume, signal), await readIndex(pool, STAGING, signal)]
   const excluded: readonly string[] = JSON.parse((await pool.files.readText(EXCLUDED_FILE, signal)) ?? '[]')
   const saved = Object.entries(staged).map(([key, path]) => ({ key, path, isFile: false, isExcluded: false }))
@@ -109,6 +135,7 @@ async function keptFrom(
   const twins = otherKeysOf(project, saved, shape, placesIn(pool, project.name, present))
   const index = { ...staged }
   const targets = new Map<string, { readonly key: string; readonly from: string }>()
+  const replaced = new Map<string, CarriedFolder>()
   for (const [key, from] of Object.entries(present)) {
     const restored = twins.get(key) ?? key
     if (!(restored in staged) && saved.some((item) => areOverlapping(item.key, key))) continue
@@ -116,6 +143,7 @@ async function keptFrom(
     const path = staged[restored] ?? (Object.values(staged).includes(from) ? pathInPool(key) : from)
     index[key] = path
     if (excluded.includes(restored) || !(restored in staged)) targets.set(path, { key, from })
+    else replaced.set(path, { path, from: posix.join(subvolume, from), to: posix.join(STAGING, path) })
   }
   const sources = await pool.files.existing(
     [...targets.values()].map(({ from }) => posix.join(subvolume, from)),
@@ -128,5 +156,5 @@ async function keptFrom(
       place: { path: posix.join(pool.files.path, subvolume, from) },
       path: posix.join(STAGING, path),
     }))
-  return { copies, index }
+  return { copies, index, restored: outermost([...replaced.values()]) }
 }

@@ -22,7 +22,7 @@ import { ProjectError } from '../../model/errors.ts'
 import { groupsOf, projectOf } from '../../model/groups.ts'
 import { isPooled, type PooledProject } from '../../model/pooled.ts'
 import type { DataPlace } from '../../model/project.ts'
-import { isVerification, versionOf } from '../../model/record.ts'
+import { versionOf } from '../../model/record.ts'
 import type { Version } from '../../model/version.ts'
 import { withCurrentRecipe } from '../../runner/dumps/recipes.ts'
 import { repositoryAccessOf } from '../access.ts'
@@ -40,15 +40,17 @@ const PROOF_RESERVE_BYTES = 256 * 2 ** 20
 
 /** Returns the steps of a restore. All long work is done in the first, while the project still runs. */
 export function restoreSteps(attempt: RestoreAttempt): MoveSteps {
-  const { host, project, backup, signal } = attempt
+  const { host, backup, signal } = attempt
   return {
     check: () =>
       prepare(attempt).catch(async (error) => {
         const source = { name: backup.repository, address: backup.target.address }
-        if (!isVerification(project)) await noteDamage(host, source, error, signal)
+        await noteDamage(host, source, error, signal)
         // Each attempt downloads all data again, which is worthwhile only if restic or the engine was cut off.
         const isFinal =
-          error instanceof ResticError ? error.code !== 'RESTIC_FAILED' : error instanceof ProjectError
+          error instanceof ResticError
+            ? !['RESTIC_FAILED', 'RESTIC_INCOMPLETE'].includes(error.code)
+            : error instanceof ProjectError
         throw isFinal ? refusal(error.message) : error
       }),
     copy: () => offer(attempt),
@@ -125,7 +127,8 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
       )
       if (errors !== null) loadErrors.push(errors)
     }
-    if (move.kind !== undefined) await stageInPool(poolAttemptOf(attempt), manifest.items, written)
+    if (move.kind !== undefined)
+      await stageInPool(poolAttemptOf(attempt), manifest.items, written, manifest.excludes)
     return loadErrors.length > 0 ? { loadErrors } : undefined
   })
   return checked
@@ -141,7 +144,7 @@ async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
   const errors = (mark.loadErrors ?? []).map((each) => `; ${each}`).join('')
   const text = `it has the ${backup.isOfOtherGroup ? 'version' : 'data'} of the backup ${backup.id}${errors}${former}`
   if (backup.hasExclusions) await noteExclusions(host, project, move, signal)
-  if (move.kind !== undefined) return offerStaged(poolAttemptOf(attempt), text)
+  if (move.kind !== undefined) return offerStaged(poolAttemptOf(attempt), text, host.restic)
   await requireNoOtherUser(attempt, mark)
   const kept: Record<string, DataPlace> = { ...mark.replaced }
   for (const swap of mark.renames ?? [])

@@ -28,6 +28,7 @@ import { unsealed } from '../access.ts'
 import type { BackupHost } from '../backup-host.ts'
 import { fingerprintOf } from '../fingerprint.ts'
 import { choicesFor, savedSplitOf } from '../groups.ts'
+import { unsavedKeysOf, unsavedText } from '../libraries.ts'
 import { dumpFilesOf, keptFilesOf, outermost, type SavedSplit, withAllImages } from '../manifest.ts'
 import { transferMeter } from '../progress.ts'
 import { type BackupSelection, localKeysOf, selectionOf } from '../selection.ts'
@@ -65,6 +66,7 @@ class ProjectBackup {
   readonly #host: BackupHost
   readonly #project: Project
   readonly #version: Version
+  readonly #policy: BackupPolicy
   readonly #method: BackupMethod
   readonly #choices: Pick<BackupPolicy, 'dumps' | 'excludes'>
   readonly #run: RunContext
@@ -89,6 +91,7 @@ class ProjectBackup {
     this.#version = versionOf(project, savedVersionOf(project)) as Version
     this.#method = methodOf(project, policy)
     this.#records = records
+    this.#policy = policy
     const { dumps, excludes } = choicesFor(project, records, policy)
     this.#choices = { dumps: this.#method === 'dump' ? dumps : [], excludes }
     const { items } = selectionOf(this.#version.shape, this.#keys, { dumps: [], excludes })
@@ -113,8 +116,12 @@ class ProjectBackup {
       await this.#write()
       const fingerprint = this.#host.knowsFingerprints() ? this.#fingerprint : undefined
       const generation = this.#generation === null ? undefined : generationText(this.#generation)
+      const { rollout } = this.#project
+      const unsaved = unsavedKeysOf([this.#project], this.#policy.excludes)
+      if (unsaved.length > 0) this.#warnings.push(unsavedText(unsaved))
       return {
         version: this.#version.number,
+        canary: rollout?.to === this.#version.number ? undefined : rollout?.to,
         method: this.#method,
         generation,
         fingerprint,

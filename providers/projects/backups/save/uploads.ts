@@ -1,4 +1,5 @@
 import { sizeText } from '../../../../runtime/text.ts'
+import { counted } from '../../../../runtime/words.ts'
 import { ResticError } from '../../../restic/errors.ts'
 import type { Repository, SavedResticSnapshot, SaveOrder } from '../../../restic/repository.ts'
 import type { ResticSnapshot } from '../../../restic/snapshot.ts'
@@ -6,13 +7,17 @@ import { parseTarget } from '../../../restic/target.ts'
 import { type TaskOutcome, taskStateOf } from '../../../schedules/queue.ts'
 import { failureOf, type RunContext } from '../../../schedules/task-runner.ts'
 import { afterMsOf, retentionOf } from '../../model/backups/dates.ts'
+import { claimFor, type RepositoryClaim } from '../../model/backups/ownership.ts'
 import { type BackupFacts, backupsIn, TAGS, tagsOf } from '../../model/backups/tags.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import { repositoryAccessOf } from '../access.ts'
 import type { BackupHost } from '../backup-host.ts'
+import { damageOf, needsRepair } from '../damage.ts'
+import { claimantOf, takenOver } from '../ownership.ts'
 import { transferMeter } from '../progress.ts'
 import type { BackupTask } from '../tasks.ts'
+import { judgeBareFolder } from '../unmounted.ts'
 
 /** One pass of restic over the files of a backup. */
 export interface BackupPass extends Pick<SaveOrder, 'parts' | 'excludes' | 'atMs' | 'isLive' | 'isUrgent'> {
@@ -21,7 +26,7 @@ export interface BackupPass extends Pick<SaveOrder, 'parts' | 'excludes' | 'atMs
 }
 
 /** What the passes have written. */
-export interface WrittenBackup extends Pick<BackupFacts, 'version' | 'method' | 'generation'> {
+export interface WrittenBackup extends Pick<BackupFacts, 'version' | 'method' | 'generation' | 'canary'> {
   readonly fingerprint?: string | undefined
   /** What the user should know although the backup has succeeded. */
   readonly warnings?: readonly string[]
@@ -34,6 +39,14 @@ interface Upload {
   /** What the repository had before. */
   readonly earlier: readonly ResticSnapshot[]
   readonly passes: SavedResticSnapshot[]
+  /** Set if damage has been reported since the last backup, so that this one reads all files. */
+  readonly repair: Repair | undefined
+}
+
+interface Repair {
+  readonly isDone: boolean
+  /** For the result of the backup. */
+  readonly text: string
 }
 
 /** Writes one backup to several targets at once. A target that fails drops out, and the others continue. */
@@ -85,14 +98,15 @@ export class Uploads {
   pass({ doing, ...order }: BackupPass, signal: AbortSignal): Promise<void> {
     const lines = new Map<Upload, string>()
     return this.#each(async (upload) => {
-      const { task, repository, earlier, passes } = upload
+      const { task, repository, earlier, passes, repair } = upload
       const onProgress = transferMeter(`${doing} to ${task.target.address}`, (line) =>
         this.#run.tell([...lines.set(upload, line).values()].join('; ')),
       )
       const parent =
         passes.at(-1)?.id ??
-        backupsIn(earlier).findLast(({ copy, group }) => copy === task.copy && group === task.group)
-          ?.snapshot ??
+        backupsIn(repair ? [] : earlier).findLast(
+          ({ copy, group }) => copy === task.copy && group === task.group,
+        )?.snapshot ??
         null
       // A fixed host keeps the backups in one group for the retention, wherever the project runs.
       const host = [task.group, task.copy].filter(Boolean).join('.') || this.#name
@@ -134,15 +148,52 @@ export class Uploads {
         throw refused(
           `${this.#host.node} no longer finds the earlier backups in ${address}; mount their disk, or name the target again with --to to begin a new repository`,
         )
+      if ((await repository.probe(signal)).isBare)
+        judgeBareFolder(this.#host.store, this.#name, address, this.#host.node)
       await repository.create(signal)
       return []
     })
-    this.#active.add({ task, repository, earlier, passes: [] })
+    if (this.#claim(task, earlier) === null)
+      return void this.#outcomes.set(task.key, takenOver(this.#name, address))
+    const repair = needsRepair(state, task) ? await this.#repair(task, repository) : undefined
+    this.#active.add({ task, repository, earlier, passes: [], repair })
+  }
+
+  /** Returns the tags by which this cluster owns a repository with these contents; null if another does. */
+  #claim({ target }: BackupTask, contents: readonly ResticSnapshot[]): RepositoryClaim | null {
+    return claimFor(
+      backupsIn(contents),
+      claimantOf(this.#host.clusterId(), this.#name, target, this.#run.state),
+    )
+  }
+
+  /** A repair that fails does not hold up the backup, whose new data are sound in any case. */
+  async #repair({ target }: BackupTask, repository: Repository): Promise<Repair> {
+    const { tell, signal } = this.#run
+    tell(`repairing ${target.address}, which reads all its data`)
+    try {
+      const packs = await repository.repair(signal)
+      const found = packs === 0 ? 'its index is rebuilt' : `it had ${counted(packs, 'damaged pack')}`
+      return {
+        isDone: true,
+        text: `the repository was repaired (${found}), and earlier backups may still lack data`,
+      }
+    } catch (error) {
+      signal.throwIfAborted()
+      return {
+        isDone: false,
+        text: `it may share damaged data, because the repair has failed: ${failureOf(error).text}`,
+      }
+    }
   }
 
   async #complete(upload: Upload, { fingerprint, warnings = [], ...facts }: WrittenBackup): Promise<void> {
-    const { task, repository, earlier, passes } = upload
-    const { id, signal } = this.#run
+    const { task, repository, earlier, passes, repair } = upload
+    const { id, state, signal } = this.#run
+    // Another cluster may have taken the repository over during a long upload.
+    const claim = this.#claim(task, await repository.resticSnapshots(signal))
+    if (claim === null) return void this.#outcomes.set(task.key, takenOver(this.#name, task.target.address))
+    const repaired = repair?.isDone === false ? undefined : damageOf(state, task.target)
     const added = passes.reduce((sum, { addedBytes }) => sum + addedBytes, 0)
     const { id: snapshot, bytes } = passes.at(-1) as SavedResticSnapshot
     const own = backupsIn(earlier).filter(({ copy, group }) => copy === task.copy && group === task.group)
@@ -151,6 +202,7 @@ export class Uploads {
       tagsOf({
         id,
         ...facts,
+        ...claim,
         copy: task.copy,
         group: task.group,
         bytes,
@@ -164,6 +216,7 @@ export class Uploads {
     const text = `backup ${id} has ${sizeText(bytes)}, of which ${sizeText(Math.min(added, bytes))} were new`
     const warning = [
       ...warnings,
+      ...(repair ? [repair.text] : []),
       ...(problem === null ? [] : [`old backups were not removed: ${problem}`]),
     ].join('; ')
     this.#outcomes.set(task.key, {
@@ -172,6 +225,8 @@ export class Uploads {
       facts: {
         backupId: id,
         version: `${facts.version}`,
+        owner: claim.owner,
+        ...(repaired && { repaired }),
         ...(fingerprint && { fingerprint }),
         ...(facts.generation && { generation: facts.generation }),
         ...(warning && { warning }),
@@ -193,6 +248,9 @@ export class Uploads {
       if (expired > 0 || isFull) await repository.prune(signal)
       return null
     } catch (error) {
+      // restic prunes nothing while any snapshot lacks data, and a repair cannot give those back.
+      if (error instanceof ResticError && error.code === 'RESTIC_INCOMPLETE')
+        return 'their room is freed only when the earlier backups that lack data have expired'
       return failureOf(error).text
     }
   }

@@ -4,6 +4,7 @@
  * The model
  * - A policy says where and when a project is backed up. It is a record of its own, so it outlasts the removal of the project.
  * - Each target has one plain restic repository for each project (`providers/restic`). Only the repositories know which backups exist.
+ * - One cluster owns a repository, and no other writes there (`ownership.ts`). Each backup holds the policy, without its passwords.
  * - A backup is a restic snapshot with the tag `complete`. `backups/manifest.ts` describes its files.
  * - Backups and verifications are the tasks of one queue (`backups/tasks.ts`, `providers/schedules`).
  * - A restore is a move with a `backup` (`model/operation.ts`). The host writes the backup to new volumes and folders while the
@@ -39,9 +40,13 @@ export interface TargetAccess {
 export interface BackupTarget extends TargetAccess {
   /** Names its tasks. Random. */
   readonly id: string
+  /** The id that it had in the cluster from which it was restored, if that differs. Its repository exists already. */
+  readonly firstId?: string
+  /** The user has agreed to take the repository from the cluster that has owned it in this term (`ownership.ts`). */
+  readonly takesOver?: number
   /** Null if it gets backups only on request. */
   readonly everyMs: number | null
-  /** A restore has added the target, and no user has given or declined a schedule since. */
+  /** The restore of a backup without settings has added the target, and no user has given or declined a schedule since. */
   readonly awaitsSchedule?: true
   readonly keep: Retention
   /** Null if its backups are verified only on request. */

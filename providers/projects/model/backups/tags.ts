@@ -1,8 +1,10 @@
 /* The tags of a restic snapshot say all that a list of backups shows, so that a list takes one call for each target. */
+
 import type { ResticSnapshot } from '../../../restic/snapshot.ts'
+import type { RepositoryClaim } from './ownership.ts'
 import type { BackupMethod } from './policy.ts'
 
-export interface BackupFacts {
+export interface BackupFacts extends Partial<RepositoryClaim> {
   /** Eight hexadecimal digits, the same on all targets of one run. */
   readonly id: string
   /** The number that the version had at that time; 0 for a backup of the cluster. */
@@ -16,6 +18,8 @@ export interface BackupFacts {
   readonly bytes: number
   /** The latest date of the backups that were there before it, if that is later than its own. Some clock was wrong then. */
   readonly afterMs?: number | undefined
+  /** The version that ran beside `version` as a canary, and may have migrated its data. */
+  readonly canary?: number | undefined
   /** Which writes it has, as `generationText` returns that. Releases before 0.9.0 did not store it. */
   readonly generation?: string | undefined
 }
@@ -51,6 +55,10 @@ export function backupsIn(resticSnapshots: readonly ResticSnapshot[]): readonly 
       bytes,
       afterMs,
       generation,
+      canary,
+      owner,
+      term,
+      targetId,
     } = Object.fromEntries(tags.map((tag) => tag.split('=')))
     if (!tags.includes(TAGS.complete) || id === undefined || method === undefined) return []
     return [
@@ -63,6 +71,8 @@ export function backupsIn(resticSnapshots: readonly ResticSnapshot[]): readonly 
         bytes: Number(bytes) || 0,
         ...(afterMs && { afterMs: Number(afterMs) }),
         ...(generation && { generation }),
+        ...(canary && { canary: Number(canary) }),
+        ...(owner && { owner, term: Number(term) || 0, targetId }),
         atMs,
         snapshot,
       },

@@ -10,6 +10,9 @@ import type { VersionPlan } from '../plan/plan.ts'
 const TIES: readonly string[] = ['networks', 'links', 'external_links', 'volumes_from', 'pid', 'ipc', 'dns']
 /** Keeps a container running without its service. */
 const IDLE = { entrypoint: ['sh', '-c', 'read line'], command: [], stdin_open: true } as const
+const VERSIONED_FOLDER = /^\/var\/lib\/postgresql\/\d+\/docker$/
+
+type Environment = Model['services'][string]['environment']
 
 /**
  * Returns the model of the temporary container that loads a dump. It has no network, and no data except `places`.
@@ -50,6 +53,7 @@ export function loadModelOf(
   const alone = {
     ...whole,
     ...(file !== undefined && IDLE),
+    ...dataFolderOf(dump, whole.environment),
     container_name: name,
     network_mode: 'none',
     extra_hosts: [`${service.name}:127.0.0.1`],
@@ -57,4 +61,18 @@ export function loadModelOf(
     labels: { ...service.definition.labels, ...labels },
   }
   return { ...model, services: { [service.name]: alone } }
+}
+
+/**
+ * From version 18 on, PostgreSQL's image refuses to initialise its default folder beside that of another version, which `pg_upgrade`
+ * leaves behind and a restore brings back. It makes that check only if `PGDATA` is spelled like the default.
+ */
+function dataFolderOf(
+  { recipe, server }: DatabaseDump,
+  environment: Environment,
+): { environment?: NonNullable<Environment> } {
+  const folder = server?.folders[0] ?? ''
+  if (recipe !== 'postgres' || !VERSIONED_FOLDER.test(folder) || (environment?.PGDATA ?? folder) !== folder)
+    return {}
+  return { environment: { ...environment, PGDATA: `${folder}/` } }
 }

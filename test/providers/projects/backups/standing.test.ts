@@ -83,7 +83,10 @@ function setUp(fields = {}) {
       repository.resticSnapshots.push({ id, atMs: cluster().nowMs, host: 'shop', tags })
     },
     async check(signal = new AbortController().signal) {
-      const [task, host] = [taskOf('check'), { store, restic: { open: () => ({ resticSnapshots }) } }]
+      const [task, host] = [
+        taskOf('check'),
+        { store, clusterId: () => 'c1', restic: { open: () => ({ resticSnapshots }) } },
+      ]
       end('check', (await checkTargets(host, 'shop', [task], { cluster: cluster(), signal })).get(task.key))
     },
     /** In minutes; null if it waits for a request. */

@@ -13,7 +13,7 @@ const WHOLE = ['save after null', 'save after 1', 'tag 2', 'forget 1']
 /** Makes two passes to the targets `a` and `b`. A call to `b` that `faults` names fails. Returns the calls and the outcome of each. */
 async function upload(
   faults: Readonly<Record<string, ResticErrorCode>>,
-  { state = NEW_QUEUE, isConsistent = true } = {},
+  { state = NEW_QUEUE, isConsistent = true, lists = [] as string[][] } = {},
 ) {
   const calls: Record<string, string[]> = { a: [], b: [] }
   const open = ({ address }: RepositoryAccess) => {
@@ -22,7 +22,12 @@ async function upload(
       if (text !== 'list') calls[address].push(text)
     }
     return {
-      resticSnapshots: () => call('list').then(() => []),
+      resticSnapshots: () =>
+        call('list').then(() =>
+          (address === 'b' ? lists.splice(0, 1) : []).map((tags) => ({ id: '7', atMs: 0, tags })),
+        ),
+      repair: () => call('repair').then(() => 1),
+      probe: async () => ({ state: 'missing' }),
       create: () => call('create'),
       save: ({ parent }: SaveOrder) =>
         call(`save after ${parent}`).then(() => ({ id: `${Number(parent) + 1}`, bytes: 1, addedBytes: 1 })),
@@ -35,10 +40,11 @@ async function upload(
     node: 'n1',
     restic: { open },
     store: { secretValue: () => 'p' },
+    clusterId: () => 'c1',
     wall: () => 0,
   } as unknown as BackupHost
   const tasks = ['a', 'b'].map(
-    (key) => ({ key, copy: '', target: { address: key, secret: null } }) as BackupTask,
+    (key) => ({ key, copy: '', target: { id: key, address: key, secret: null } }) as BackupTask,
   )
   const uploads = new Uploads(host, 'shop', { id: 'ab', state, signal, tell: () => {} })
   const outcomes = await uploads.perform(tasks, async () => {
@@ -82,4 +88,29 @@ t.test('a repository is created only for a target that has never had a backup', 
     calls: [],
     text: 'mount their disk',
   })
+})
+
+const backupOf = (owner: string): string[] => ['complete', 'id=1', 'method=stop', `owner=${owner}`, 'term=1']
+
+t.test('nothing is written to, or removed from, the repository of another cluster', async (t) => {
+  const taken = { isOk: false, facts: { isTakenOver: 'true' } }
+  t.has(await upload({}, { lists: [backupOf('c2')] }), { a: { isOk: true }, b: { ...taken, calls: [] } })
+  t.has(
+    (await upload({}, { lists: [[], backupOf('c2')] })).b,
+    { ...taken, calls: WHOLE.slice(0, 2) },
+    safety('a takeover during the upload'),
+  )
+})
+
+t.test('the backup after a report of damage repairs once, and reads all files', async (t) => {
+  const damaged = { running: null, tasks: {}, facts: { 'damage/b': 'x' } }
+  const run = async (state: object, faults = {}) =>
+    (await upload(faults, { state: state as QueueState, lists: [backupOf('c1')] })).b
+  const repaired = await run(damaged)
+  t.has(repaired, { isOk: true, calls: ['repair', ...WHOLE], facts: { repaired: 'x' } })
+  const next = await run({ ...damaged, tasks: { b: { lastOk: repaired } } })
+  t.same([next.calls[0], next.facts.repaired], ['save after 7', 'x'])
+  const failed = await run(damaged, { repair: 'RESTIC_FAILED' })
+  t.match(failed, { isOk: true, text: 'the repair has failed' })
+  t.equal(failed.facts.repaired, undefined, safety('the next backup tries again'))
 })

@@ -52,6 +52,9 @@ export const TargetRequest = Type.Object(
 export const BackupPolicyRequest = Type.Object(
   {
     to: Type.Optional(TargetRequest),
+    takesOver: Type.Optional(
+      flag('With `to`: if another cluster owns the repository, this one takes its place'),
+    ),
     remove: Type.Optional(
       given(
         'The address of a target that becomes a former one, or of a former one to forget. Its repository stays',

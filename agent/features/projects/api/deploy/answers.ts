@@ -68,6 +68,9 @@ const DeployBackups = Type.Object({
     flag('The cluster has no password yet, so the deploy needs `backups.password`'),
   ),
   sharesPassword: Type.Optional(flag('A new repository gets the password of earlier ones')),
+  doubts: Type.Optional(
+    Type.Array(text('Why the folder of a target may be the mount point of a missing disk')),
+  ),
   locked: Type.Optional(text('A target whose repository needs `backups.password`')),
   found: Type.Optional(
     Type.Object(

@@ -32,7 +32,8 @@ export async function followMovedTarget(
     ...policy,
     // A new id drops the attempts that have failed the old way.
     targets: policy.targets.flatMap((target) => {
-      if (isStale(target)) return { ...target, address, secret, hostKey, id: randomBytes(4).toString('hex') }
+      if (isStale(target))
+        return { firstId: target.id, ...target, address, secret, hostKey, id: randomBytes(4).toString('hex') }
       return target.address === address ? [] : target
     }),
   })

@@ -7,8 +7,10 @@ import { SourceError } from '../../../../../providers/sources/errors.ts'
 import { adviceOf } from '../../../../../runtime/errors.ts'
 import type { Refusal } from '../../api/deploy/answers.ts'
 import type { BackupsContext } from '../context.ts'
+import { excludableLibraries } from '../outline.ts'
 import { policyOrNew, storingPolicy, TARGETS_MAX } from '../policy-edits.ts'
 import { withSealedDumps } from '../sealed-dumps.ts'
+import { takeoverText, withTakeovers } from '../takeovers.ts'
 import { sealingPassword } from '../targets.ts'
 import { policyChanges } from './changes.ts'
 import { declaredDumps, fittedDump } from './dumps.ts'
@@ -64,7 +66,7 @@ export async function planDeclared(
     await atLine(exclude, () =>
       requireExcludable(
         policy.excludes,
-        groups.flatMap(({ keys }) => keys),
+        groups.flatMap(({ keys, shape }) => [...keys, ...excludableLibraries(context, shape.data)]),
       ),
     )
   if (refusals.length > 0) return { ...NOTHING, refusals }
@@ -80,11 +82,13 @@ export async function planDeclared(
     ),
   )
   if (refusals.length > 0) return { ...NOTHING, refusals }
-  const next = { ...policy, dumps }
+  const found = examined.flatMap(({ backups }) => backups)
+  const { policy: next, taken } = withTakeovers(context, { ...policy, dumps }, found)
+  const doubts = examined.flatMap(({ doubt }) => doubt ?? [])
   const settings = policyChanges(old, next)
   const needsPassword = opened.some(({ password }) => password === '')
   const isChanged =
-    settings.length > 0 ||
+    settings.length + taken.length > 0 ||
     examined.some(
       ({ target, usesGiven }) =>
         usesGiven ||
@@ -99,10 +103,15 @@ export async function planDeclared(
   )
   return {
     settings,
-    losses: examined.flatMap((each) => retentionLosses(context, old, each)),
+    losses: [
+      ...examined.flatMap((each) => retentionLosses(context, old, each)),
+      ...taken.map((address) => ({ key: 'backup.to', where, message: takeoverText(address) })),
+    ],
     notes: backupNotes(order, old, next, examined),
     refusals,
-    ...(backup && { backups: { where, begins, needsPassword, sharesPassword } }),
+    ...(backup && {
+      backups: { where, begins, needsPassword, sharesPassword, ...(doubts.length > 0 && { doubts }) },
+    }),
     operations: isChanged && !needsPassword ? storing(context, next, examined) : [],
   }
 }

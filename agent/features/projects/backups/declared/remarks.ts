@@ -46,6 +46,7 @@ export function backupNotes(
     (group) => !group.hasStandby && !next.dumps.some((dump) => groupOfDump(dump, groups) === group),
   )
   const risks = [
+    ...examined.map(({ doubt }) => doubt ?? false),
     ...old.targets.map(
       ({ address, secret }) =>
         lacks(next, address) &&

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { passwordIn } from '../../../../../providers/projects/backups/access.ts'
 import { upHostsOf } from '../../../../../providers/projects/backups/tasks.ts'
+import { judgeBareFolder } from '../../../../../providers/projects/backups/unmounted.ts'
 import type { BackupTarget } from '../../../../../providers/projects/model/backups/policy.ts'
 import { backupQueueOf } from '../../../../../providers/projects/model/backups/policy.ts'
 import { keepsFewer } from '../../../../../providers/projects/model/backups/retention.ts'
@@ -28,6 +29,8 @@ export interface ExaminedTarget extends ResolvedTarget {
   readonly backups: readonly FoundBackup[]
   /** Its password is the one that the request has brought. */
   readonly usesGiven: boolean
+  /** Why its folder may be the mount point of a missing disk. */
+  readonly doubt?: string
 }
 
 /**
@@ -140,7 +143,13 @@ async function openTarget(
     // Only the file counts, so the target does not borrow the keys of another project.
     const target = { ...resolved.target, secret: named.secret ?? null }
     try {
-      const { state, hostKey } = await probeTarget(context, name, { ...resolved, target }, writer, signal)
+      const { state, hostKey, isBare } = await probeTarget(
+        context,
+        name,
+        { ...resolved, target },
+        writer,
+        signal,
+      )
       const search =
         state === 'opens' || mayBeElsewhere
           ? await searchBackups(context, name, { ...tried, hostKey: hostKey ?? undefined }, signal).catch(
@@ -161,6 +170,8 @@ async function openTarget(
         lines,
         state: backups.length > 0 ? 'opens' : state,
         backups,
+        ...(isBare &&
+          backups.length === 0 && { doubt: judgeBareFolder(context.store, name, named.address, writer) }),
         usesGiven: password !== undefined && password === order.password,
       }
     } catch (error) {

@@ -21,6 +21,7 @@ export interface BackupSourceOptions extends TargetAccessOptions {
 
 export interface BackupPolicyOptions extends TargetAccessOptions {
   readonly to?: string
+  readonly takeOver?: boolean
   readonly remove?: string
   /** Milliseconds. */
   readonly every?: number | 'never'
@@ -36,6 +37,10 @@ export function withPolicyOptions(command: Command): Command {
     .addOption(optionOf(SETTINGS.every))
     .addOption(optionOf(SETTINGS.at))
     .addOption(optionOf(SETTINGS.keep))
+    .option(
+      '--take-over',
+      'with --to: write there although another cluster does, which ends its backups there',
+    )
     .addOption(
       new Option('--remove <target>', 'stop backing up to this target; its backups stay')
         .argParser(nonEmpty)

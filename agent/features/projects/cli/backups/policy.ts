@@ -31,9 +31,18 @@ export async function runBackup(
   { verifies = false, verifyEvery, dumps, excludes }: ProjectBackupWishes = {},
 ): Promise<void> {
   const [api, to] = await connectWithTarget(io, options, 'to')
+  if (options.takeOver && to === undefined) throw new CliError('CLI_USAGE', '--take-over needs --to TARGET')
   if (options.remove !== undefined) return removeTarget(io, api, subject, options)
   const [everyMs, verifyEveryMs] = [options.every, verifyEvery].map((ms) => (ms === 'never' ? null : ms))
-  const settings = { everyMs, verifyEveryMs, keep: options.keep, ...timeOf(options), dumps, excludes }
+  const settings = {
+    everyMs,
+    verifyEveryMs,
+    keep: options.keep,
+    ...timeOf(options),
+    dumps,
+    excludes,
+    takesOver: options.takeOver,
+  }
   // With --verify, a bare --to only chooses among the targets.
   const naming = verifies ? (to?.secret ?? to?.hostKey ?? to?.password) : to
   const isPlanned = [...Object.values(settings), naming, options.dryRun].some((value) => value !== undefined)
@@ -66,7 +75,7 @@ async function changePolicy(
   const tell = (lines: readonly string[]): void => (options.json === true ? io.note(lines) : io.print(lines))
   const plan = await put(api, subject, { ...change, dryRun: true })
   const replaced = change.excludes?.length ? ['These exclusions replace all earlier ones.'] : []
-  tell([...backupPlanLines(subject, plan), ...replaced, ...nextDeployLines(plan), ''])
+  tell([...backupPlanLines(subject, plan), ...replaced, ...zoneLines(change), ...nextDeployLines(plan), ''])
   if (options.dryRun === true) return plan
   if (options.yes !== true) await confirm(io)
   if (change.to === undefined) return put(api, subject, change)
@@ -110,6 +119,19 @@ function timeOf({ at }: BackupPolicyOptions): Pick<Change, 'at' | 'anchorMs'> {
   if (at === undefined) return {}
   const { hour, minute, timeZone } = at
   return timeZone ? { at: { hour, minute, timeZone } } : { anchorMs: new Date().setHours(hour, minute, 0, 0) }
+}
+
+/** In a file the same words mean UTC, so the plan says how it has read them wherever that differs. */
+function zoneLines({ anchorMs }: Change): readonly string[] {
+  if (anchorMs === undefined || new Date(anchorMs).getTimezoneOffset() === 0) return []
+  const [utc, { timeZone }] = [
+    new Date(anchorMs).toISOString().slice(11, 16),
+    Intl.DateTimeFormat().resolvedOptions(),
+  ]
+  const local = new Date(anchorMs).toTimeString().slice(0, 5)
+  return [
+    `--at ${local} is read as the time of ${timeZone}, which is ${utc} UTC, and stays ${utc} UTC when the clocks change. --at "${local} ${timeZone}" follows the clocks.`,
+  ]
 }
 
 function nextDeployLines({ nextDeploy }: BackupPlan): readonly string[] {

@@ -20,6 +20,7 @@ export interface DeployBackupOptions extends ProjectWatchOptions {
   /** False with `--no-restore`. */
   readonly restore?: boolean
   readonly dryRun?: boolean
+  readonly yes?: boolean
 }
 
 const PASSWORD_TRIES_MAX = 3
@@ -37,6 +38,7 @@ export function withBackupSteps<Request extends Pick<DeployRequest, 'dryRun' | '
   let backups: DeployRequest['backups'] = options.restore === false ? { declinesRestore: true } : undefined
   /** The project, if its last plan has found the cluster without a password. */
   let withoutPassword: string | null = null
+  let isFolderAccepted = options.yes === true
   const send = (request: Request): Promise<DeployAnswer> => put({ ...request, ...(backups && { backups }) })
   const mayAsk = !options.dryRun && !options.json && Dialogue.on(io) !== null
   const plan = async (request: Request): Promise<DeployAnswer> => {
@@ -56,6 +58,9 @@ export function withBackupSteps<Request extends Pick<DeployRequest, 'dryRun' | '
     const found = mayAsk && answer.plan.backups?.found
     if (found && (await offerRestore(io, api, options, answer.plan, found, backups?.password)))
       answer = await send(request)
+    const { refusals, backups: { doubts } = {} } = answer.plan
+    if (mayAsk && doubts && refusals.length === 0 && !isFolderAccepted) await confirmFolders(io, doubts)
+    isFolderAccepted ||= doubts !== undefined && refusals.length === 0
     withoutPassword = answer.plan.backups?.needsPassword ? answer.plan.project : null
     return answer
   }
@@ -113,4 +118,14 @@ async function offerRestore(
 async function agrees(io: CliIo, preview: readonly string[]): Promise<boolean> {
   using dialogue = Dialogue.on(io)
   return /^(y|yes|)$/i.test((await dialogue?.ask([...preview, 'Restore it, and then deploy? [Y/n]'])) ?? 'no')
+}
+
+/** @throws CliError unless the person wants the backups in folders that may be the mount points of missing disks */
+async function confirmFolders(io: CliIo, doubts: readonly string[]): Promise<void> {
+  using dialogue = Dialogue.on(io)
+  const answer = await dialogue?.ask([
+    ...doubts.map((text) => `${text}.`),
+    'Store the backups on the system disk? [y/N]',
+  ])
+  if (!/^(y|yes)$/i.test(answer ?? '')) throw new CliError('CLI_ABORTED', 'nothing has changed')
 }

@@ -1,14 +1,20 @@
-import { backupAdvice } from '../../../../../providers/projects/backups/advice.ts'
+import { backupAdvice, backupCommandOf } from '../../../../../providers/projects/backups/advice.ts'
+import {
+  decliningFlags,
+  unsavedKeysOf,
+  unsavedText,
+} from '../../../../../providers/projects/backups/libraries.ts'
 import {
   type BackupRecords,
   failedVerificationOf,
+  isTakenOver,
   lastingLossOf,
   standingOf,
 } from '../../../../../providers/projects/backups/standing.ts'
 import { areAllOn, type BackupTask, savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
 import type { BackupTarget } from '../../../../../providers/projects/model/backups/policy.ts'
 import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/model/backups/policy.ts'
-import { projectOf } from '../../../../../providers/projects/model/groups.ts'
+import { groupsOf, projectOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { isOnAll, isRemoved, liveVersions } from '../../../../../providers/projects/model/record.ts'
 import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
@@ -16,6 +22,7 @@ import { withAddress } from '../../../../../providers/projects/model/wording.ts'
 import { type Cluster, isLost, nodeOf } from '../../../../../providers/projects/schedule/cluster.ts'
 import { parseTarget } from '../../../../../providers/restic/target.ts'
 import { overdueMs, type QueueState, taskStateOf } from '../../../../../providers/schedules/queue.ts'
+import { shellQuote } from '../../../../../runtime/shell-quote.ts'
 import { lasting, listed } from '../../../../../runtime/words.ts'
 import { explained, type Finding, hint, type Summary } from '../../../../findings/finding.ts'
 import { heldOf } from '../../backups/held.ts'
@@ -36,8 +43,13 @@ export function policyFindings(
   cluster: Cluster,
 ): readonly Finding[] {
   const records = backupRecordsOf(store, policy, cluster)
+  const taken = new Set(records.tasks.flatMap((task) => (isTakenOver(task, records) ? task.target : [])))
   return [
-    ...records.tasks.flatMap((task) => taskFinding(policy, task, records.queue, cluster) ?? []),
+    ...records.tasks.flatMap((task) =>
+      taken.has(task.target) ? [] : (taskFinding(policy, task, records.queue, cluster) ?? []),
+    ),
+    ...[...taken].map((target) => takenOver(policy, target)),
+    ...unsaved(policy, cluster),
     ...unreadable(policy, records, cluster),
     ...savedGroupsOf(policy.name, cluster.projects).flatMap((each) => besideData(each, policy, cluster)),
   ].map((each) => (policy.name === CLUSTER_POLICY ? each : withNames(each, policy.name)))
@@ -168,6 +180,33 @@ function unreadable(policy: BackupPolicy, records: BackupRecords, cluster: Clust
       ...(areOnlyOnesLost && { remedy: `Bring their host back, or ${newTargetText(name, node, cluster)}.` }),
     })
   })
+}
+
+function takenOver({ name }: BackupPolicy, { id, address }: BackupTarget): Finding {
+  const [command, target] = [backupCommandOf(name), shellQuote(address)]
+  return finding('project-backup-taken-over', {
+    node: null,
+    subject: `${name}:${id}`,
+    seen: `another cluster has taken over ${address}, so ${name === CLUSTER_POLICY ? 'the cluster' : `the project "${name}"`} gets no more backups there`,
+    remedy: `If this cluster is still in use, take the target back with \`${command} --to ${target} --take-over\`. Otherwise drop it with \`${command} --remove ${target}\`.`,
+  })
+}
+
+function unsaved(policy: BackupPolicy, { projects }: Cluster): readonly Finding[] {
+  const { name, targets, excludes } = policy
+  const keys = unsavedKeysOf(
+    groupsOf(name, projects).filter((each) => !isRemoved(each)),
+    excludes,
+  )
+  if (targets.length === 0 || keys.length === 0) return []
+  return [
+    finding('project-backup-incomplete', {
+      node: null,
+      subject: name,
+      seen: `in the project "${name}", ${unsavedText(keys)}`,
+      remedy: `If it needs no backup, run \`${backupCommandOf(name)} ${decliningFlags(policy, keys)}\`, or add it to \`exclude\` if the settings are in the file. To back it up, deploy with --no-standby, and then with a standby that includes it, or without one.`,
+    }),
+  ]
 }
 
 function besideData(

@@ -15,8 +15,8 @@ import { projectServer } from '../api/server.ts'
 /** By `ADDRESS/NAME`. The backup with the id `bN` is the manifest at the index N, and was made at the time N * `everyMs`. */
 type ModelRepositories = Map<
   string,
-  { readonly password: string; readonly manifests: BackupManifest[]; everyMs?: number }
-> & { beforeAnswer?: (name: string) => Promise<void> }
+  { readonly password: string; readonly manifests: BackupManifest[]; everyMs?: number; tags?: object[] }
+> & { bare?: string[]; beforeAnswer?: (name: string) => Promise<void> }
 
 /** The real operations and records, with hosts that answer from `repositories`. */
 export async function clusterWithTargets(
@@ -36,7 +36,14 @@ export async function clusterWithTargets(
     const found = repositories.get(`${address}/${name}`)
     if (found && found.password !== password)
       return { code: 'RESTIC_WRONG_PASSWORD', message: 'wrong password' }
-    if (question.kind === 'probe') return { result: { state: found ? 'opens' : 'missing', hostKey: null } }
+    if (question.kind === 'probe')
+      return {
+        result: {
+          state: found ? 'opens' : 'missing',
+          hostKey: null,
+          isBare: repositories.bare?.includes(address),
+        },
+      }
     if (found === undefined) return { code: 'RESTIC_MISSING', message: 'no repository' }
     if (question.kind === 'manifest') return { result: found.manifests[Number(question.snapshot)] }
     return {
@@ -49,6 +56,7 @@ export async function clusterWithTargets(
         copy: '',
         ...(split && split.group !== name && { group: split.group }),
         bytes: 1,
+        ...found.tags?.[at],
       })),
     }
   }

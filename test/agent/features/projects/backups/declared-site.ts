@@ -25,7 +25,7 @@ export async function declaredSite(t: Test, repositories?: Parameters<typeof spl
     let shown = ''
     const write = (text: unknown): void => {
       shown += text
-      if (/It is not shown|\[Y\/n\]/.test(String(text))) stdin.write(`${answers?.shift()}\n`)
+      if (/It is not shown|\[Y\/n\]|\[y\/N\]/.test(String(text))) stdin.write(`${answers?.shift()}\n`)
     }
     const screen = { isTTY: stdin.isTTY, write }
     const env = { CONSTELLATION_HTTP_ADDR: `unix://${root.socketPath}`, HOME: t.testdirName }

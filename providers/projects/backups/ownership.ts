@@ -1,0 +1,29 @@
+import { shellQuote } from '../../../runtime/shell-quote.ts'
+import type { QueueState, TaskOutcome } from '../../schedules/queue.ts'
+import type { Claimant } from '../model/backups/ownership.ts'
+import { type BackupTarget, CLUSTER_POLICY } from '../model/backups/policy.ts'
+import { backupCommandOf } from './advice.ts'
+
+/** Describes this cluster for `claimFor`. @param queue the state of the backups of the policy with this name */
+export function claimantOf(
+  clusterId: string,
+  name: string,
+  target: BackupTarget,
+  queue: QueueState,
+): Claimant {
+  const hasWritten = Object.entries(queue.tasks).some(
+    ([key, { lastOk }]) => key.startsWith(`backup/${target.id}/`) && lastOk?.facts?.owner === clusterId,
+  )
+  // The backup of the cluster compares its lineage before it writes.
+  return { clusterId, target, hasWritten, isDescendant: name === CLUSTER_POLICY }
+}
+
+/** Says that a repository belongs to another cluster, and how to go on. */
+export function foreignOwnerText(name: string, address: string): string {
+  return `another cluster owns the backups in ${address}; choose another target, or end that cluster's backups there with \`${backupCommandOf(name)} --to ${shellQuote(address)} --take-over\``
+}
+
+/** Returns the outcome of a backup or a check that has found another owner. */
+export function takenOver(name: string, address: string): TaskOutcome {
+  return { isOk: false, text: foreignOwnerText(name, address), facts: { isTakenOver: 'true' } }
+}
