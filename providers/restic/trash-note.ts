@@ -6,6 +6,8 @@ export interface TrashNote {
   readonly project: string
   /** Where the files are while they are in the trash. */
   readonly path: string
+  /** The mount point of their file system, unless they are in `projects.data_dir`. */
+  readonly disk?: string
 }
 
 /** The notes of a trash. */

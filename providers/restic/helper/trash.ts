@@ -14,6 +14,7 @@ import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { run } from '../../helpers/inside/programs.ts'
 import { isWithin } from '../../helpers/mounts.ts'
 import { ResticError } from '../errors.ts'
+import { immovableText } from '../immovable.ts'
 import { TRASH_FOLDER, type TrashListing, type TrashNote } from '../trash-note.ts'
 import {
   createFolder,
@@ -23,6 +24,7 @@ import {
   syncFolder,
   unlessMissing,
 } from './host-files.ts'
+import { immovableAt } from './immovable.ts'
 import { entryAt } from './placeholders.ts'
 import { HIDDEN } from './swaps.ts'
 
@@ -33,9 +35,10 @@ export interface HostView {
   readonly hostPathOf: (entry: string) => string
   /** Returns the mount points, as it finds them. */
   readonly mountedPaths: () => readonly string[]
+  readonly immovableAt: typeof immovableAt
 }
 
-const IN_HELPER: HostView = { entryAt, hostPathOf, mountedPaths }
+const IN_HELPER: HostView = { entryAt, hostPathOf, mountedPaths, immovableAt }
 const FILES = 'data'
 const GROUP = '.group'
 /** With these errors, a bin in another folder may still do. */
@@ -63,12 +66,15 @@ export async function moveToTrash(
   if ((await statIfThere(source)) === null) return null
   const mounts = view.mountedPaths()
   if (mounts.some((point) => isWithin(point, source))) return 'a file system is mounted there'
+  const immovable = await view.immovableAt(source, dataDir)
+  if (immovable !== null) return `it ${immovableText(immovable)}`
   const [top] = mounts.filter((point) => isWithin(source, point)).sort((a, b) => b.length - a.length)
   const own = join(dataDir, TRASH_FOLDER, fields.project, fields.id)
-  const others = [...(top === undefined ? [] : [view.hostPathOf(top)]), nearby]
+  const disk = top === undefined ? undefined : view.hostPathOf(top)
+  const others = [...(disk === undefined ? [] : [disk]), nearby]
   let failure = ''
   for (const bin of [own, ...others.map((folder) => join(folder, `${HIDDEN}trash-${fields.id}`))]) {
-    const note = { ...fields, path: join(bin, FILES) }
+    const note = { ...fields, path: join(bin, FILES), ...(bin !== own && disk && { disk }) }
     const folder = await view.entryAt(bin)
     try {
       await noteInTrash(dataDir, note, view)
@@ -108,12 +114,13 @@ export async function listTrash(
       const fields = fieldsOf(parseJson(text ?? ''))
       if (`${fields.id}.json` !== name || fields.project !== folder || typeof fields.path !== 'string')
         continue
+      const note = fields as unknown as TrashNote
       // Files on a disk that is not mounted are still in the trash.
-      const isThere = await view
-        .entryAt(fields.path)
+      const isThere = await binOf(dataDir, note, view)
+        .then(() => view.entryAt(note.path))
         .then(statIfThere)
         .then(Boolean, () => true)
-      notes.push({ note: fields as unknown as TrashNote, isThere })
+      notes.push({ note, isThere })
     }
   return { notes, groups }
 }
@@ -128,7 +135,7 @@ export async function takeFromTrash(
   path: string,
   view = IN_HELPER,
 ): Promise<boolean> {
-  const [bin, target] = [await view.entryAt(dirname(note.path)), await view.entryAt(path)]
+  const [bin, target] = [await binOf(dataDir, note, view), await view.entryAt(path)]
   // On another file system, the owner of the folder around the bin could have put a link in its place.
   if (!(await statIfThere(bin))?.isDirectory())
     throw new ResticError('RESTIC_FAILED', `"${dirname(note.path)}" is missing, or is not a folder`)
@@ -145,7 +152,7 @@ export async function takeFromTrash(
 
 /** Deletes the files of an entry that `moveToTrash` has created for good, and then its note. */
 export async function eraseInTrash(dataDir: string, note: TrashNote, view = IN_HELPER): Promise<void> {
-  const bin = await view.entryAt(dirname(note.path))
+  const bin = await binOf(dataDir, note, view)
   if (![note.id, `${HIDDEN}trash-${note.id}`].includes(basename(bin)))
     throw new ResticError('RESTIC_FAILED', `"${note.path}" is not in the trash`)
   const doomed = `${bin}.erasing`
@@ -179,6 +186,18 @@ export async function noteGroupInTrash(
   view = IN_HELPER,
 ): Promise<void> {
   await replaceFile(await view.entryAt(join(dataDir, TRASH_FOLDER, project, `${group}${GROUP}`)), '')
+}
+
+/** Returns where this process finds the bin of an entry. @throws ResticError if its disk is not mounted */
+async function binOf(dataDir: string, note: TrashNote, view: HostView): Promise<string> {
+  const { id, path, disk } = note
+  const bin = await view.entryAt(dirname(path))
+  const isAway = disk !== undefined && !view.mountedPaths().some((point) => view.hostPathOf(point) === disk)
+  if (!isAway || (await statIfThere(bin)) !== null) return bin
+  throw new ResticError(
+    'RESTIC_AWAY',
+    `${id} stays in the trash, since ${JSON.stringify(disk)} is not mounted; mount it, or delete ${JSON.stringify(notePath(dataDir, note))} if that disk is gone`,
+  )
 }
 
 function notePath(dataDir: string, { project, id }: Omit<TrashNote, 'path'>): string {

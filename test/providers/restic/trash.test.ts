@@ -29,6 +29,7 @@ function site(t: Test, mounts: readonly string[] = []) {
   const view: HostView = {
     entryAt: async (each) => each,
     hostPathOf: (each) => each,
+    immovableAt: async () => null,
     mountedPaths: () => mounts.map((each) => join(root, each)),
   }
   return {
@@ -58,6 +59,25 @@ t.test('a folder with a mount in it stays', async (t) => {
   const { path, move, notes } = site(t, ['projects/shop/files/photos'])
   t.match(await move(), /is mounted there/)
   t.same([wordIn(path), await notes()], ['mine', []])
+})
+
+t.test('a folder on a file server stays', async (t) => {
+  const { path, view, move } = site(t)
+  Object.assign(view, { immovableAt: async () => ({ kind: 'file-server', point: '/mnt/nas', type: 'nfs4' }) })
+  t.match(await move(), /file server/)
+  t.equal(wordIn(path), 'mine')
+})
+
+t.test('an entry on a disk that is not mounted is neither forgotten nor called deleted', async (t) => {
+  const { root, dataDir, view, notes } = site(t)
+  const note = {
+    ...FIELDS,
+    path: join(root, 'other/.constellation-trash-a1/data'),
+    disk: join(root, 'other'),
+  }
+  await noteInTrash(dataDir, note, view)
+  await t.rejects(eraseInTrash(dataDir, note, view), /is not mounted/)
+  t.same(await notes(), [{ note, isThere: true }])
 })
 
 t.test('what a crash has left cannot be recovered, and is erased', async (t) => {
