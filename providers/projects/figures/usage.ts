@@ -1,6 +1,7 @@
 import { Semaphore } from '../../../runtime/semaphore.ts'
 import type { Container } from '../../docker/engine/container.ts'
 import type { DockerEngine } from '../../docker/engine/docker-engine.ts'
+import type { StorageInfo } from '../../docker/engine/storage-folders.ts'
 import { keyOf, type Sample, type Subject } from './history.ts'
 import { aggregated } from './series.ts'
 
@@ -17,10 +18,9 @@ interface CpuReading {
   readonly atMs: number
 }
 
-interface EngineFacts {
+interface EngineFacts extends StorageInfo {
   readonly MemTotal: number
   readonly MemoryLimit: boolean
-  readonly DockerRootDir: string
 }
 
 const CALLS_MAX = 4

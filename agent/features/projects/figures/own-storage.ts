@@ -1,4 +1,5 @@
 import type { DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
+import { storageFoldersOf } from '../../../../providers/docker/engine/storage-folders.ts'
 import { hostProgramsProblem } from '../../../../providers/helpers/host-programs.ts'
 import { pathOfPlace } from '../../../../providers/pools/engine-view.ts'
 import { mountPointOf, mountPoints, roomAt } from '../../../../providers/projects/data/file-systems.ts'
@@ -34,7 +35,7 @@ export class StorageFigures {
   readonly #with: SamplerCollaborators
   readonly #history: FigureHistory
   readonly #engine: DockerEngine
-  #engineRoot: string | null = null
+  #engineFolders: readonly string[] | null = null
   #agentDevice: number | undefined
   #mounts = mountPoints()
 
@@ -71,11 +72,11 @@ export class StorageFigures {
       this.#sizes().map(({ subject, bytes }) => [subject, { dataBytes: bytes }]),
       nowMs,
     )
-    this.#engineRoot ??= (await engineFacts(this.#engine, signal).catch(() => null))?.DockerRootDir ?? null
+    this.#engineFolders ??= await engineFacts(this.#engine, signal).then(storageFoldersOf, () => null)
     this.#agentDevice ??= (await roomAt(this.#host.config().dataDir))?.device
     // A disk that hangs must not keep the agent from stopping.
     await abortable(
-      this.#watch.look([this.#engineRoot ?? [], this.#host.options().dataDir].flat(), nowMs),
+      this.#watch.look([this.#engineFolders ?? [], this.#host.options().dataDir].flat(), nowMs),
       signal,
     )
   }

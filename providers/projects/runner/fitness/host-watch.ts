@@ -5,6 +5,7 @@ import { listeners } from '../../../../discovery/host-sockets.ts'
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { LineSplitter } from '../../../docker/engine/events.ts'
+import { storageFoldersOf } from '../../../docker/engine/storage-folders.ts'
 import { roomAt } from '../../data/file-systems.ts'
 import type { InfoClient } from '../../data/storage.ts'
 import type { RunnerCollaborators } from '../collaborators.ts'
@@ -33,7 +34,7 @@ export class HostWatch {
   readonly #followers = new Set<(change: HostChange) => void>()
   #events: Loop | null = null
   #occupants: { readonly atMs: number; readonly found: Promise<HostOccupants> } | null = null
-  #rootDir: string | null = null
+  #folders: readonly string[] | null = null
 
   constructor(collaborators: Pick<RunnerCollaborators, 'engine' | 'timers'>) {
     this.#with = collaborators
@@ -70,14 +71,13 @@ export class HostWatch {
     return this.#occupants.found
   }
 
-  /** Returns the free bytes where the engine stores containers; null if the agent may not see that. @throws DockerError */
+  /** Returns the least free bytes of the disks on which the engine stores containers; null if the agent may not see that. @throws DockerError */
   async freeBytes(signal: AbortSignal): Promise<number | null> {
-    this.#rootDir ??= await this.#with.engine.use(
-      signal,
-      async (docker, abortSignal) =>
-        (await (docker as unknown as InfoClient).info({ abortSignal })).DockerRootDir,
+    this.#folders ??= await this.#with.engine.use(signal, async (docker, abortSignal) =>
+      storageFoldersOf(await (docker as unknown as InfoClient).info({ abortSignal })),
     )
-    return (await roomAt(this.#rootDir))?.bytes ?? null
+    const free = (await Promise.all(this.#folders.map(roomAt))).flatMap((room) => room?.bytes ?? [])
+    return free.length === 0 ? null : Math.min(...free)
   }
 
   async #findOccupants(): Promise<HostOccupants> {
@@ -106,7 +106,7 @@ export class HostWatch {
           if (EVENTS[String(Type)]?.includes(String(Action))) this.#changed(Type as HostChange)
         }
     } finally {
-      this.#rootDir = null
+      this.#folders = null
       if (!signal.aborted) this.#changed('engine')
     }
     return RETRY_MS

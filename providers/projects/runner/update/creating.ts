@@ -1,4 +1,6 @@
 import { isPooled } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import { versionOf } from '../../model/record.ts'
 import type { CopyContext } from '../copy-context.ts'
 import { createNetworks } from '../networks/networks.ts'
 import { spanningOf, withAddresses, withNameServer } from '../networks/spanning.ts'
@@ -60,15 +62,31 @@ async function runCompose(
  * the temporary server with which a database image initialises itself. A service with HTTP routes has no such server, so in a project with a
  * standby it always gets early checks. They make up for the time that the lease and the order of starts cost after a restart of Docker.
  */
-export function isCheckedEarly(context: CopyContext, service: ServicePlan): boolean {
+export function isCheckedEarly(
+  context: Pick<CopyContext, 'project' | 'hasMovedIn'>,
+  service: ServicePlan,
+): boolean {
   const isMoved =
     context.hasMovedIn &&
     service.data.every(({ key }) => context.project.homes.some(({ places }) => key in places))
-  const hasData = isMoved || context.project.standby?.epochs.at(-1)?.base != null
+  const hasData =
+    isMoved ||
+    (context.project.standby?.epochs.at(-1)?.base != null && hasInitialised(context.project, service))
   const isVisited =
     isPooled(context.project) &&
     Object.keys(service.definition.labels ?? {}).some((label) => label.startsWith('traefik.http.'))
   return hasData || isVisited
+}
+
+/** Tells whether the service has been healthy on each of its volumes and folders, and the pool has brought them all along. */
+function hasInitialised(project: Project, { name, data }: ServicePlan): boolean {
+  const shape = versionOf(project, project.current)?.shape
+  if (!shape?.services.some((each) => each.name === name) || project.move?.backup?.hasExclusions) return false
+  return data.every(({ key }) =>
+    shape.data.some(
+      (item) => item.key === key && item.scope !== 'disposable' && item.services.includes(name),
+    ),
+  )
 }
 
 /** Returns the service with a `start_interval` if it gets early checks, and the engine can run them. */
