@@ -34,6 +34,7 @@ export class ModelDisk {
       call: async () => [],
       existing: async (paths: string[]) => new Set(paths.filter((path) => this.data.has(nameOf({ path })))),
       has: async (place: DataPlace) => this.data.has(nameOf(place)),
+      volume: async () => null,
       deleteVolume: async (name: string) => this.#delete(name),
       deletePath: async (root: string, path: string) => this.#delete(`${root}/${path}`),
       deleteFrom: async (folder: string, names: readonly string[]) =>
