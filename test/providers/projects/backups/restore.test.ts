@@ -91,7 +91,7 @@ t.test('the last line offers no deletion of data that have excluded files', asyn
   const host = {
     node: 'n1',
     dataDir: () => '/projects',
-    storage: { call: async () => [] },
+    storage: { call: async () => [], volume: async () => null },
     marks: { write: async () => {} },
   }
   const pending = { find: async () => ({ state: 'ready', swaps: [], places: {}, replaced: PLACES }) }
