@@ -61,9 +61,9 @@ export async function repairRepository(
   return packs.length
 }
 
-/** Has the store of a host move a pack aside. @param url of the relay, with its login @throws ResticError */
+/** Has the store of a host move a pack aside. @param url of the relay, as restic takes it @throws ResticError */
 export async function setAsideInStore(url: string, pack: string, signal: AbortSignal): Promise<void> {
-  const { origin, username, password } = new URL(url)
+  const { origin, username, password } = new URL(url.slice('rest:'.length))
   const { status } = await httpRequest(`${origin}/damaged/${pack}`, {
     ...{ ...REQUEST, method: 'POST', signal, connection: { agent: false } },
     headers: { Authorization: `Basic ${btoa(`${username}:${password}`)}` },

@@ -143,8 +143,9 @@ t.test(
     )
     t.match(await verify(), { code: 1, err: /the repository is damaged/ })
     await reported(/the verification of a backup of the project "shop" has failed/)
-    await run('projects backup shop')
-    t.equal(await standing(), 'not-verified', safety('a later backup shares the damaged data'))
+    t.equal(await standing(), 'not-verified', safety('the damage is known'))
+    t.match(await run('projects backup shop'), /was repaired.*Done: verification/s)
+    t.equal(await standing(), 'verified', safety('the next backup shares no damaged data'))
   },
 )
 

@@ -5,6 +5,7 @@ import { requireExcludable } from '../../../../providers/projects/backups/exclus
 import { choicesFor, presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
 import {
   decliningFlags,
+  namesItem,
   unsavedKeysOf,
   unsavedText,
 } from '../../../../providers/projects/backups/libraries.ts'
@@ -23,6 +24,7 @@ import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
 import { distinct } from '../../../../runtime/json.ts'
 import { capitalized, lasting } from '../../../../runtime/words.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
+import { refuseIf } from '../api/requests.ts'
 import type { BackupsContext, ResticHost } from './context.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
 import { locationOf, resticGapOf } from './restic-hosts.ts'
@@ -42,10 +44,9 @@ export function outlineOf(
   const { store } = context
   const groups = savedGroupsOf(policy.name, store.projects.values.values())
   if (groups.length === 0) return { policy, method: null, saved: [], omitted: [] }
-  requireExcludable(change.excludes ?? [], [
-    ...groups.flatMap(presentKeysOf),
-    ...excludableLibraries(context, groups.flatMap(excludedOf)),
-  ])
+  const libraries = groups.flatMap(excludedOf).map(({ key }) => key)
+  requireExcludable(change.excludes ?? [], [...groups.flatMap(presentKeysOf), ...libraries])
+  requireLibrariesKnown(context, policy.name, change.excludes ?? [])
   const outlines = groups
     .flatMap(recordsAtHomes)
     .map((each) => outlineOfGroup(each, choicesFor(each, groups, policy), policy, change))
@@ -124,14 +125,22 @@ export function targetOutlineOf(
   return { repositories, notes: notes.flatMap((note) => note || []) }
 }
 
-/** Returns the keys of those items outside a pool that an exclusion may name. An earlier release would take a volume's name for that of any file. */
-export function excludableLibraries(
-  { levels }: Pick<BackupsContext, 'levels'>,
-  items: readonly { readonly key: string }[],
-): readonly string[] {
-  return items.flatMap(({ key }) =>
-    key.startsWith('volume:') && levels.refusal(LEVEL.trash) !== null ? [] : key,
+/**
+ * Refuses exclusions that name a volume outside the pool while a host runs an earlier release, which would omit all files of that name.
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export function requireLibrariesKnown(
+  { levels, store }: Pick<BackupsContext, 'levels' | 'store'>,
+  name: string,
+  excludes: readonly string[],
+): void {
+  const keys = groupsOf(name, store.projects.values.values())
+    .flatMap(excludedOf)
+    .map(({ key }) => key)
+  const namesVolume = keys.some(
+    (key) => key.startsWith('volume:') && excludes.some((each) => namesItem(each, key)),
   )
+  refuseIf(namesVolume ? levels.refusal(LEVEL.trash) : null)
 }
 
 /** Warns of intervals and targets that may not do what the user expects. */

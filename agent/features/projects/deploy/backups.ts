@@ -196,7 +196,10 @@ function firstDataOf(
   )
   const hasRun =
     survey?.plain.some(({ node }) => homes.some((home) => home.node === node)) ||
-    store.backups.values.get(name)?.targets.some(({ everyMs }) => everyMs !== null)
+    // A restore brings a schedule back even if it fails.
+    store.backups.values
+      .get(name)
+      ?.targets.some(({ everyMs }) => everyMs !== null && living?.outcomes.at(-1)?.kind !== 'restore')
   // A checkout may bring an empty folder, and a first deploy that has failed leaves empty volumes.
   const hasOldVolume =
     !living && homes.some(({ places }) => Object.values(places).some((place) => 'volume' in place))

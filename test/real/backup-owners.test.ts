@@ -1,0 +1,16 @@
+// @long: run by `npm run test:long`
+
+import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
+import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+
+const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
+const reason =
+  unavailable(['dockerd', 'containerd', 'restic']) ?? (hasCompose ? null : 'needs Compose 2 or later')
+if (reason !== null) {
+  const { default: t } = await import('tap')
+  t.test('one cluster at a time writes to a repository', { skip: reason }, () => {})
+} else if (isInOwnNamespace()) {
+  await import('./backups/owners.ts')
+} else {
+  process.exitCode = await enterOwnNamespace()
+}
