@@ -4,6 +4,7 @@ import { encodeError } from './errors.ts'
 import { examineNames } from './helper/contents.ts'
 import { compareFiles, editFiles } from './helper/edits.ts'
 import { carryExcluded } from './helper/excluded.ts'
+import { identifyNames } from './helper/identity.ts'
 import { findImmovablePaths, identifyFiles } from './helper/immovable.ts'
 import { listStored } from './helper/listing.ts'
 import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './helper/names.ts'
@@ -22,6 +23,7 @@ import {
 } from './helper/trash.ts'
 
 const TASKS = {
+  identifyNames,
   ...{ noteInTrash, noteGroupInTrash, moveToTrash, listTrash, takeFromTrash, eraseInTrash, forgetInTrash },
   ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
   ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames, examineNames },

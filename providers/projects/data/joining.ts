@@ -7,6 +7,7 @@ import { refusalFor, usersOf, userText } from './account/users.ts'
 import { isOnlyRead } from './account/uses.ts'
 import type { DataHost } from './data-host.ts'
 import { displacedData, surveyHost } from './host-survey.ts'
+import { examineFolder } from './identity/examining.ts'
 import { wasUsed } from './marks.ts'
 import { type DataLocations, placeText, usualPlace } from './places.ts'
 import { differencesOf, plainContainers } from './plain-differences.ts'
@@ -46,6 +47,14 @@ export async function findOwnData(
   const marks = await host.marks.alone(name, () => settle(host, project, signal))
   const question = { name, shape, folder: await folderOn(host, project, signal) }
   const { places, lacking, neverUsed = [] } = await surveyHost(host, question, signal)
+  const folders = Object.fromEntries(Object.entries(places).filter(([key]) => key.startsWith('folder:')))
+  const verdict =
+    Object.keys(folders).length > 0
+      ? await examineFolder(host, { ...question, found: folders, isAccepted }, signal)
+      : null
+  const [copied] = verdict?.refusalsHere ?? []
+  if (copied !== undefined)
+    throw noData(`${copied.message}. Give it a copy of its own there, or ${accepting} to share them`)
   // The copy itself reports recorded data that are missing, so that a user can restore them.
   const recorded = homeOf(project, host.node)?.places ?? {}
   const missing = lacking.filter(

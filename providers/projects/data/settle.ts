@@ -3,6 +3,7 @@ import type { DataPlace, Home, Project } from '../model/project.ts'
 import { noteRestoreElsewhere } from './account/notes.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
+import { followMoves, takeOverFolders } from './identity/following.ts'
 import {
   arrivedMark,
   type CopyMark,
@@ -129,7 +130,9 @@ async function withNamesSettled(
   const readAgain = async (): Promise<void> => {
     marks = await host.marks.read(name, signal)
   }
+  if (await followMoves(host, project, marks, signal)) await readAgain()
   if (await finishRenamings(host, name, marks, signal)) await readAgain()
+  if (await takeOverFolders(host, project, marks, signal)) await readAgain()
   // A project that has no record of its own yet, as at its first deploy after a removal, may still find that pool.
   const { shown } = marks
   const [heir] = project.homes

@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import type Docker from 'dockerode'
 import { mountRows } from '../../../../runtime/mount-table.ts'
 import { readOrEmpty } from '../../../../runtime/read.ts'
+import type { DiskView } from '../../../restic/sightings.ts'
 import type { DataPlace } from '../../model/project.ts'
 import { isSystemPath, pathBelow, tidy } from '../../spec/mounts.ts'
 
@@ -11,6 +12,10 @@ export interface HostNames {
   readonly volumes: readonly Pick<Docker.VolumeInspectInfo, 'Name' | 'Mountpoint' | 'Options'>[]
   /** Where paths lead once their symbolic links are followed. */
   readonly links: ReadonlyMap<string, string>
+  /** The paths that the agent could not follow to their end, as they are spelled so far. */
+  readonly unfollowed?: readonly string[]
+  /** `Sighting.location` by path, if the helper has looked. */
+  readonly locations?: ReadonlyMap<string, string>
   /** The text of /proc/self/mountinfo. */
   readonly mountinfo: string
 }
@@ -20,23 +25,46 @@ export type Overlap = 'within' | 'above'
 
 const LINKS_MS = 5_000
 
-/** Finds the other names of these places. Links in folders that the agent may not read, such as /home, stay unknown. */
+/** Finds the other names of these places. Links in folders that the agent may not read, such as /home, need `withSightings`. */
 export async function hostNamesOf(
   volumes: HostNames['volumes'],
   places: readonly DataPlace[],
 ): Promise<HostNames> {
-  const paths = [...new Set(places.flatMap((place) => pathOf(place, volumes) ?? []))]
-  // A file server that hangs must hold another process, not one of the few threads that the log of Raft needs too.
-  const output = await new Promise<string>((resolve) => {
-    const options = { timeout: LINKS_MS, killSignal: 'SIGKILL' } as const
-    execFile('realpath', ['-mz', '--', '/', ...paths], options, (_error, out) => resolve(out))
-    setTimeout(resolve, LINKS_MS, '').unref()
-  })
-  const targets = output.split('\0').slice(1, -1)
+  const paths = hostPathsOf(volumes, places)
+  const [targets, existing] = await Promise.all([realPaths('-m', paths), realPaths('-e', paths)])
   const links = new Map(
     targets.length === paths.length ? paths.map((path, at) => [path, targets[at] ?? path]) : [],
   )
-  return { volumes, links, mountinfo: readOrEmpty('/proc/self/mountinfo') }
+  const unfollowed = places
+    .flatMap((place) => ('path' in place ? (links.get(tidy(place.path)) ?? place.path) : []))
+    .filter((path) => !existing.includes(path))
+  return { volumes, links, unfollowed, mountinfo: readOrEmpty('/proc/self/mountinfo') }
+}
+
+/** Returns the paths of the host that stand for these places. */
+export function hostPathsOf(volumes: HostNames['volumes'], places: readonly DataPlace[]): readonly string[] {
+  return [...new Set(places.flatMap((place) => pathOf(place, volumes) ?? []))]
+}
+
+/** Adds what the helper has seen. It did not enter file servers, so the agent's own result stays for those. */
+export function withSightings(names: HostNames, sightings: DiskView['sightings']): HostNames {
+  const seen = Object.entries(sightings).filter(([, { content }]) => content !== 'unseen')
+  return {
+    ...names,
+    links: new Map([...names.links, ...seen.map(([path, { resolved }]) => [path, resolved] as const)]),
+    locations: new Map(seen.map(([path, { location }]) => [path, location])),
+  }
+}
+
+/** @param mode `-e` leaves out what it cannot follow, and `-m` guesses the rest */
+async function realPaths(mode: '-e' | '-m', paths: readonly string[]): Promise<readonly string[]> {
+  // A file server that hangs must hold another process, not one of the few threads that the log of Raft needs too.
+  const output = await new Promise<string>((resolve) => {
+    const options = { timeout: LINKS_MS, killSignal: 'SIGKILL' } as const
+    execFile('realpath', [mode, '-qz', '--', '/', ...paths], options, (_error, out) => resolve(out))
+    setTimeout(resolve, LINKS_MS, '').unref()
+  })
+  return output.split('\0').slice(1, -1)
 }
 
 /** Returns a function that tells how a mount overlaps a place, under whichever names the two are known. */
@@ -48,6 +76,8 @@ export function overlapsIn(names: HostNames): (mount: DataPlace, place: DataPlac
   const spellingsOf = (path: string): readonly string[] =>
     known.getOrInsertComputed(path, () => {
       const real = names.links.get(path) ?? path
+      const location = names.locations?.get(path)
+      if (location !== undefined) return [path, real, `device:${location}`]
       const mount = mounts.findLast(({ at }) => pathBelow(at, real) !== null)
       // The mounts of the agent's sandbox say nothing about the host.
       if (mount === undefined || mount.root.includes('/systemd')) return [path, real]

@@ -6,10 +6,13 @@ import { projectOf } from '../../model/groups.ts'
 import { epochOf, isPooled } from '../../model/pooled.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import { isRemoved, recordOn } from '../../model/record.ts'
+import { pathBelow } from '../../spec/mounts.ts'
 import type { DataHost } from '../data-host.ts'
+import { lookAtDisk } from '../identity/owners.ts'
+import { usesOfRemoved } from '../identity/removed.ts'
 import { holds, placeText } from '../places.ts'
 import { requireNoInnerMount } from '../standby/inner-mounts.ts'
-import { hostNamesOf, type Overlap, overlapsIn } from './spellings.ts'
+import { hostNamesOf, hostPathsOf, type Overlap, overlapsIn, withSightings } from './spellings.ts'
 import { nameOnHost, type PlaceUse, usesOfContainers, usesOfPolicy, usesOfRecord } from './uses.ts'
 
 /** Somebody else who uses a place of a project, a folder above it or one below it. */
@@ -37,19 +40,23 @@ export async function usersOf(
   signal: AbortSignal,
 ): Promise<readonly PlaceUser[]> {
   const own = ownNames(project, [...(host.records?.projects.values.values() ?? [])])
-  const users = await allUsersOf(host, project, places, signal)
+  const users = await allUsersOf(host, project, places, signal, false)
   return users.filter((user) => user.project === null || !own.includes(user.project))
 }
 
-/** As `usersOf`, but with the containers and the record of the project itself. @throws DockerError */
+/**
+ * As `usersOf`, but with the containers and the record of the project itself. @throws DockerError, ResticError
+ * @param isForDeletion as in `overlapsWith`
+ */
 export async function allUsersOf(
   host: DataHost,
   project: string,
   places: readonly DataPlace[],
   signal: AbortSignal,
+  isForDeletion = true,
 ): Promise<readonly PlaceUser[]> {
   const aliases = aliasesOf(host, project, places)
-  const overlaps = await overlapsWith(host, [...places, ...aliases.keys()], signal)
+  const overlaps = await overlapsWith(host, [...places, ...aliases.keys()], signal, isForDeletion)
   // A link in a mounted folder leads nowhere within the container, but a mount of the pool's folder shows the data there.
   const mayPassAlias = overlaps.some(
     ({ overlap, isWriter, place }) => overlap === 'above' && isWriter && aliases.has(place),
@@ -87,11 +94,15 @@ export function usersOfData(
   return usersOf(host, project, [...places, ...live], signal)
 }
 
-/** Returns every use on this host that overlaps one of the places, whoever has it and whether or not it counts. @throws DockerError */
+/**
+ * Returns every use on this host that overlaps one of the places, whoever has it and whether or not it counts. @throws DockerError, ResticError
+ * @param isForDeletion also follows the hidden links to volumes, and those of projects that were removed without their data
+ */
 export async function overlapsWith(
   host: DataHost,
   places: readonly DataPlace[],
   signal: AbortSignal,
+  isForDeletion = false,
 ): Promise<readonly PlaceUser[]> {
   if (places.length === 0) return []
   const { storage, node, records } = host
@@ -108,10 +119,20 @@ export async function overlapsWith(
     ...seen,
     ...[...(records?.backups.values.values() ?? [])].flatMap((policy) => usesOfPolicy(policy, here)),
   ]
-  if (uses.length === 0) return []
-  const overlapOf = overlapsIn(
-    await hostNamesOf(Volumes ?? [], [...places, ...uses.map(({ mount }) => mount)]),
-  )
+  if (uses.length === 0 && !isForDeletion) return []
+  const all = [...places, ...uses.map(({ mount }) => mount)]
+  const names = await hostNamesOf(Volumes ?? [], all)
+  // The helper takes a container, and the project may be down meanwhile.
+  const mayBeHidden =
+    places.some((place) => 'path' in place) &&
+    names.unfollowed?.some((path) => pathBelow(here.dataDir, path) === null)
+  const disk =
+    (isForDeletion || mayBeHidden) &&
+    (await lookAtDisk(host, { others: hostPathsOf(Volumes ?? [], all) }, signal))
+  const isLiving = (name: string, record = records?.projects.values.get(name)) =>
+    record !== undefined && !isRemoved(record)
+  if (disk && isForDeletion) uses.push(...usesOfRemoved(disk, isLiving))
+  const overlapOf = overlapsIn(disk ? withSightings(names, disk.sightings) : names)
   return places.flatMap((place) =>
     uses.flatMap((use) => {
       const overlap = overlapOf(use.mount, place)

@@ -128,7 +128,7 @@ export async function openItems(
   return places
 }
 
-/** A new absolute bind or external volume begins with what the host has there. All other items begin empty. */
+/** A new absolute bind or external volume begins with what the host has there, and so does what a first deploy has found. All other items begin empty. */
 async function addItem(
   pool: ProjectPool,
   record: Project,
@@ -140,14 +140,15 @@ async function addItem(
   const { host, files } = pool
   const [project, { key }] = [record.name, item]
   const others = Object.values(index)
-  if (!needsInclude(item) || others.some((other) => pathBelow(other, path) !== null))
+  const brought = record.homes.find(({ node }) => node === host.node)?.brings?.[key]
+  if (!(needsInclude(item) || brought) || others.some((other) => pathBelow(other, path) !== null))
     return files.createFolder(`live/${path}`, signal)
   if (others.some((other) => pathBelow(path, other) !== null))
     throw noData(
       `${itemText(key)} contains a path that is in the pool already, and would overwrite its data; bind the folders one by one`,
     )
   const marks = await host.marks.read(project, signal)
-  const place = usualPlace(project, item, '')
+  const place = brought ?? usualPlace(project, item, '')
   if ('path' in place) demandMounted(host, project, place.path, marks)
   if (!(await host.storage.has(place, signal))) return files.createFolder(`live/${path}`, signal)
   demandCurrent(host, project, place, marks)

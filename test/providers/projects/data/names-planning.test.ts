@@ -16,7 +16,7 @@ const hostWith = (marks: object) => ({
   node: 'n1',
   dataDir: () => '/data',
   marks: { read: async () => ({ ...NONE, ...marks }) },
-  names: () => ({ run: async (_, [paths]) => paths.map(plan) }),
+  names: () => ({ isAvailable: async () => false, run: async (_, [paths]) => paths.map(plan) }),
   storage: { call: (_, ask) => ask(docker), existing: async (paths) => new Set(paths) },
 })
 const swapsWith = (marks: object, more = {}) =>

@@ -1,0 +1,139 @@
+/* Judges names that lead to the data of another project: a copied folder is refused, and sharing on purpose is not. */
+
+import { shellQuote } from '../../../../runtime/shell-quote.ts'
+import type { Sighting } from '../../../restic/sightings.ts'
+import { itemText } from '../../model/data-keys.ts'
+import { projectOf } from '../../model/groups.ts'
+import type { Project } from '../../model/project.ts'
+import { isRemoved, liveVersions } from '../../model/record.ts'
+import type { ProjectShape } from '../../model/version.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import { isOnlyRead } from '../account/uses.ts'
+import { type DataLocations, holds } from '../places.ts'
+import {
+  copyCommand,
+  detoursOf,
+  type FolderFacts,
+  type FolderVerdict,
+  isOwn,
+  type Name,
+  recordedPlaces,
+} from './facts.ts'
+import { isSamePlace, leadsInto, type Owner } from './owners.ts'
+
+/** Tells a copied folder from one that shares the data of another project on purpose. */
+export function judgeShared(facts: FolderFacts, name: Name): Partial<FolderVerdict> {
+  const { disk, node, dataDir, records } = facts
+  const { key, path, seen } = name
+  const [detour] = detoursOf(facts, name)
+  const others = name.owners.filter(({ project }) => !isOwn(facts, project))
+  if (seen.content === 'missing') return {}
+  const isCopyOf = ({ project, path: known }: Owner): boolean => {
+    const record = records.find((each) => each.name === project)
+    const folder =
+      disk.sightings[record?.folders?.[node] ?? disk.claims[project]?.identity?.folder?.path ?? '']
+    if (record !== undefined && isTwin(facts.shape, key, record)) return true
+    // The file itself names such a place, as with `./blog/data`, so Compose would share it too.
+    const isNamed =
+      detour === undefined ||
+      [
+        known,
+        ...Object.values(disk.claims[project]?.shown?.places ?? {}).map((each) =>
+          'path' in each ? each.path : '',
+        ),
+      ].some((each) => disk.sightings[each]?.detours.some(({ entry }) => entry === detour.entry)) ||
+      (folder !== undefined &&
+        pathBelow(folder.resolved, detour.entry) !== null &&
+        !isNestedIn(facts, folder))
+    const isItsOwn = leadsInto(disk.sightings[known], disk.sightings[dataDir]) || leadsInto(seen, folder)
+    return !isNamed && isItsOwn
+  }
+  const original = facts.isAccepted ? undefined : others.find(isCopyOf)
+  if (original === undefined)
+    return {
+      notes: sharingNotes(
+        facts,
+        key,
+        others.map(({ project }) => project),
+      ),
+    }
+  const folder = disk.sightings[records.find((each) => each.name === original.project)?.folders?.[node] ?? '']
+  // The link must stay if the original has it too.
+  const isOwnDetour =
+    detour !== undefined &&
+    facts.folder !== null &&
+    !isSamePlace(disk.sightings[facts.folder], folder) &&
+    pathBelow(disk.sightings[facts.folder]?.resolved ?? '', detour.entry) !== null
+  const copying = isOwnDetour
+    ? copyCommand(detour)
+    : `\`sudo cp -aHT ${shellQuote(path)} ${shellQuote(`${path}-${facts.name}`)}\`, and mount that in the Compose file`
+  return refuseCopy(facts, key, original.project, copying)
+}
+
+/** A copied Compose file also repeats the `name` of a volume. */
+export function judgeVolumes(facts: FolderFacts): readonly Partial<FolderVerdict>[] {
+  const { found, records, node, shape, disk, name } = facts
+  return Object.entries(facts.isAccepted ? {} : (found ?? {})).flatMap(([key, place]) => {
+    const has = (places: DataLocations): boolean =>
+      'volume' in place && Object.values(places).some((each) => holds(each, place))
+    if (has(disk.claims[name]?.used?.places ?? {})) return []
+    const original = records.find(
+      (each) =>
+        !isOwn(facts, each.name) && has(recordedPlaces(records, each.name, node)) && isTwin(shape, key, each),
+    )
+    return original ? refuseCopy(facts, key, original.name, null) : []
+  })
+}
+
+/** @param copying the command that gives the project a copy of its own; null for a volume */
+function refuseCopy(
+  { name, node, records }: FolderFacts,
+  key: string,
+  original: string,
+  copying: string | null,
+): Partial<FolderVerdict> {
+  const whole = projectOf(records.find((each) => each.name === original) ?? { name: original })
+  const own =
+    copying === null
+      ? `to give "${name}" a volume of its own, delete its "name" and "external" in the Compose file`
+      : `to give "${name}" its own copy, stop "${whole}" for a moment and run ${copying}`
+  const refusal = {
+    message: `${itemText(key)} leads to the data of the project "${whole}" on ${node}, as in a copy of its folder`,
+    remedy: `${own}. To update "${whole}" from this folder, add --name ${whole}. To let both write to the same data, add --adopt ${node}`,
+  }
+  return { refusalsHere: [refusal] }
+}
+
+function sharingNotes(
+  { shape, node, records }: FolderFacts,
+  key: string,
+  others: readonly string[],
+): readonly string[] {
+  const living = records.filter((each) => others.includes(each.name) && !isRemoved(each))
+  if (!key.startsWith('folder:') || isOnlyRead(shape, key)) return []
+  return living.map(
+    (each) =>
+      `${itemText(key)} on ${node} has the data of the project "${projectOf(each)}", and both share them`,
+  )
+}
+
+/** Tells whether another project has the same service with the same program, and that both would write to an item at the same path. */
+function isTwin(shape: ProjectShape, key: string, other: Project): boolean {
+  const programOf = (image: string): string => image.replace(/@.*/, '').replace(/:[^:/]*$/, '')
+  const writersOf = ({ services }: ProjectShape): readonly string[] =>
+    services.flatMap(({ name, image, mounts = [], onlyReads = [] }) =>
+      mounts.flatMap((mount) =>
+        mount.key === key && !onlyReads.includes(key)
+          ? JSON.stringify([name, programOf(image), mount.target])
+          : [],
+      ),
+    )
+  const theirs = isRemoved(other) ? [] : liveVersions(other).flatMap((version) => writersOf(version.shape))
+  return writersOf(shape).some((each) => theirs.includes(each))
+}
+
+/** Tells whether the folder of the deploy lies within that of another project, and is not the same. */
+function isNestedIn({ disk, folder }: FolderFacts, outer: Sighting): boolean {
+  const own = disk.sightings[folder ?? '']
+  return leadsInto(own, outer) && !isSamePlace(own, outer)
+}

@@ -1,0 +1,26 @@
+import { recordOn } from '../../model/record.ts'
+import type { DataHost } from '../data-host.ts'
+import { shortHash } from '../places.ts'
+import type { FolderQuestion, FolderVerdict } from './facts.ts'
+import { lookAtDisk } from './owners.ts'
+import { judgeFolder, pathsToJudge } from './verdict.ts'
+
+/** A verdict, with an id that is the same for a plan and its confirmation, and differs if a folder is later taken over again. */
+export type FolderAnswer = FolderVerdict & { readonly id: string }
+
+/** Judges the folder of a deploy by this host's disk, and changes nothing. Null without the helper. @throws DockerError, ResticError */
+export async function examineFolder(
+  host: DataHost,
+  question: FolderQuestion,
+  signal: AbortSignal,
+): Promise<FolderAnswer | null> {
+  const { node } = host
+  const records = [...(host.records?.projects.values.values() ?? [])].map((each) => recordOn(each, node))
+  const disk = await lookAtDisk(host, pathsToJudge(question, node, records), signal)
+  if (disk === null) return null
+  const verdict = judgeFolder({ ...question, node, dataDir: host.dataDir(), disk, records })
+  return {
+    ...verdict,
+    id: shortHash(JSON.stringify([verdict.takesOver, disk.claims[question.name]?.identity?.tenure])),
+  }
+}

@@ -1,0 +1,68 @@
+/*
+ * Carries out on a host what a deploy has decided about a folder that was moved. Call these functions within `DataMarks.alone`. They
+ * return false if there was nothing to do, and throw ProjectError, DockerError or ResticError.
+ */
+
+import type { Project } from '../../model/project.ts'
+import type { DataHost } from '../data-host.ts'
+import { syncDisks } from '../file-systems.ts'
+import { lookFor } from '../looking.ts'
+import type { ProjectMarks } from '../marks.ts'
+import { planSwaps } from '../names/planning.ts'
+import { hasBegun, rename } from '../names/renaming.ts'
+import { placeText, shortHash } from '../places.ts'
+import { noData } from '../presence.ts'
+import { movedPath, withMovedPaths } from './moves.ts'
+
+/** Gives all marks of a project the new paths, once for each move. */
+export async function followMoves(
+  host: DataHost,
+  { name, movedFolders }: Project,
+  { identity }: ProjectMarks,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const moves = movedFolders?.[host.node] ?? []
+  const followed = shortHash(JSON.stringify(moves))
+  if (moves.length === 0 || identity?.followed === followed) return false
+  // The stamps keep their old paths, and so no longer count: the user may have accepted a copy.
+  await host.marks.rewrite(
+    name,
+    (mark, file) => (file === 'identity' ? mark : withMovedPaths(mark, moves)),
+    signal,
+  )
+  await syncDisks(signal)
+  const folder = identity?.folder && { ...identity.folder, path: movedPath(identity.folder.path, moves) }
+  const mark = { tenure: '', places: {}, stamps: {}, ...identity, ...(folder && { folder }), followed }
+  await host.marks.write(name, 'identity', mark, signal)
+  return true
+}
+
+/** Renames the folders that a project takes over from another one into its own part of `projects.data_dir`, once. */
+export async function takeOverFolders(
+  host: DataHost,
+  project: Project,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { takesOver, places = {} } = project.homes.find(({ node }) => node === host.node) ?? {}
+  if (takesOver === undefined) return false
+  const id = `t${takesOver.id}`
+  if (hasBegun(marks, id)) return false
+  // Without its sources the start reports the data as missing, and a restore can still bring them.
+  const exists = await lookFor(host.storage, Object.values(takesOver.places), signal)
+  if (!Object.values(takesOver.places).every(exists)) return false
+  const names = Object.fromEntries(Object.entries(places).filter(([key]) => key in takesOver.places))
+  await host.prepareDataDir?.(signal)
+  const planned = await planSwaps(host, project.name, { id, names, marks }, signal)
+  const swaps = Object.entries(takesOver.places).map(([key, source]) => {
+    const found = planned.find((swap) => swap.key === key)
+    if (found === undefined)
+      throw noData(
+        `${placeText(names[key] ?? source)} on ${host.node} is in use, and so cannot get the data of ${placeText(source)}`,
+      )
+    const { hasData: _, ...swap } = found
+    return { ...swap, source }
+  })
+  await rename(host, project.name, { id, swaps }, marks, signal)
+  return true
+}

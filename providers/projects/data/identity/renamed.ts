@@ -1,0 +1,135 @@
+/* Judges a folder that a user has moved, and that is deployed under another name. */
+
+import { posix } from 'node:path'
+import { abridged } from '../../../../runtime/text.ts'
+import { adding } from '../../model/amendment.ts'
+import { itemText } from '../../model/data-keys.ts'
+import { groupsOf, projectOf } from '../../model/groups.ts'
+import { isPooled } from '../../model/pooled.ts'
+import type { DataPlace } from '../../model/project.ts'
+import { isRemoved } from '../../model/record.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import { holds, placeText, usualPlace } from '../places.ts'
+import { type FolderFacts, type FolderVerdict, isOwn, type Name, recordedPlaces } from './facts.ts'
+import { type Disk, hasStamp, isMovedFolderOf } from './owners.ts'
+
+const NAMED_MAX = 3
+
+/** Returns the other project whose folder this one was before a user moved it, if that project has data. */
+export function formerProjectOf(facts: FolderFacts, undecided: readonly Name[]): string | undefined {
+  const { disk, folder, found, node, records } = facts
+  if (folder === null) return undefined
+  const owners = undecided.flatMap(({ key, owners }) => (key.startsWith('folder:') ? owners : []))
+  const folderOf = (project: string) =>
+    records.find(({ name }) => name === project)?.folders?.[node] ??
+    disk.claims[project]?.identity?.folder?.path
+  const isFormer = ([project, { used, pools }]: readonly [string, Disk['claims'][string]]): boolean => {
+    const own = owners.filter((owner) => owner.project === project)
+    const hasData =
+      pools.length > 0 ||
+      records.some(({ name, homes }) => name === project && homes.some((home) => home.node !== node)) ||
+      Object.values(used?.places ?? {}).some((place) => exists(disk, place))
+    // A project that has been deployed from this folder before has nothing more to take over.
+    const isFirst =
+      found !== null && !hasStamp(disk.sightings[folder], disk.claims[facts.name]?.identity?.folder?.stamp)
+    const isAsked = own.length > 0 || (isFirst && hasData)
+    // A move to another file system leaves no stamp, so only the user can tell it from a copy.
+    const isGivenUp =
+      facts.isAccepted && own.length > 0 && disk.sightings[folderOf(project) ?? '']?.content === 'missing'
+    return (
+      own.some(({ wasMoved }) => wasMoved) || (isAsked && isMovedFolderOf(disk, project, folder)) || isGivenUp
+    )
+  }
+  return Object.entries(disk.claims).find((entry) => !isOwn(facts, entry[0]) && isFormer(entry))?.[0]
+}
+
+/** Hands the folders of a project that no longer runs to the one that is deployed from their new place. */
+export function judgeRenaming(
+  facts: FolderFacts,
+  former: string,
+  names: readonly Name[],
+): Partial<FolderVerdict> {
+  const { disk, node, name, dataDir, shape, isAccepted } = facts
+  const record = facts.records.find((each) => each.name === former && !isRemoved(each))
+  const whole = projectOf(record ?? { name: former })
+  const { used = null, pools = [] } = disk.claims[former] ?? {}
+  const ofFormer = names.flatMap((each) => {
+    const owner = each.owners.find(({ project }) => project === former)
+    return owner && each.key.startsWith('folder:') ? { ...each, owner } : []
+  })
+  const refuse = (why: string, otherwise: string): Partial<FolderVerdict> => ({
+    refusals: [
+      {
+        message: `this folder was that of the project "${whole}", ${why}`,
+        remedy: `to go on with that project and all its data, add --name ${whole}. ${otherwise}`,
+        amendment: {
+          ...adding('--name', whole),
+          caveat: `write "name: ${whole}" into the Compose file, and later deploys need no --name`,
+        },
+      },
+    ],
+  })
+  const thenDeploy = `then run \`sudo constellation projects stop ${whole}\`, and deploy again`
+  if (isAccepted && ofFormer.length === 0) return {}
+  if (record ? isPooled(record) : pools.length > 0)
+    return refuse(
+      'whose data are in the pool of a standby',
+      `To give it the name "${name}", first deploy with --name ${whole} --no-standby, ${thenDeploy}`,
+    )
+  if (record?.homes.length && !record.homes.some((home) => home.node === node))
+    return refuse(`whose data are on ${record.homes[0]?.node}`, `To begin without them, add --adopt ${node}`)
+  if (record !== undefined && (record.wanted === 'running' || record.move !== null))
+    return refuse(
+      'which still runs',
+      `To give its folders to "${name}", run \`sudo constellation projects stop ${whole}\`, and deploy again`,
+    )
+  if (!isAccepted && groupsOf(whole, facts.records).length > 1)
+    return refuse(
+      'which is split into groups',
+      `To begin without the data of the other groups, add --adopt ${node}`,
+    )
+  const own = Object.values(facts.found ?? {})
+  const isReached = (key: string, place: DataPlace): boolean =>
+    'volume' in place
+      ? own.some((each) => holds(each, place))
+      : !key.startsWith('folder:') ||
+        !shape.data.some((item) => item.key === key && item.scope === 'local') ||
+        ofFormer.some(({ owner }) => holds({ path: owner.path }, place))
+  const behind = Object.entries(used?.places ?? {}).flatMap(([key, place]) =>
+    isReached(key, place) || !exists(disk, place) ? [] : placeText(place, key),
+  )
+  const displaced = ofFormer.flatMap(({ key, path }, _, __, place = facts.found?.[key]) =>
+    place && !holds(place, { path }) ? placeText(place) : [],
+  )
+  if (!isAccepted && behind.length > 0)
+    return refuse(
+      `and "${name}" would begin without ${abridged(behind, NAMED_MAX)}`,
+      `To begin without that, add --adopt ${node}`,
+    )
+  if (displaced.length > 0)
+    return refuse(
+      `and "${name}" has data of its own in ${abridged(displaced, NAMED_MAX)}`,
+      'Or choose a name that has no data',
+    )
+  const top = disk.sightings[dataDir]?.resolved ?? dataDir
+  const takesOver = ofFormer.flatMap(({ key, seen }) => {
+    const [below, to] = [pathBelow(top, seen.resolved), usualPlace(name, { key }, dataDir)]
+    const isManaged = below?.split(/[./]/)[0] === former && seen.content !== 'missing'
+    return isManaged && 'path' in to ? { key, from: posix.join(dataDir, below ?? ''), to: to.path } : []
+  })
+  const recorded = recordedPlaces(facts.records, name, node)
+  const moves = ofFormer.flatMap(({ key, path }) => {
+    const [place, to] = [recorded[key], takesOver.find((each) => each.key === key)?.to ?? path]
+    return place && 'path' in place && place.path !== to ? { from: place.path, to } : []
+  })
+  const items = abridged(
+    ofFormer.map(({ key }) => itemText(key)),
+    NAMED_MAX,
+  )
+  const note = `"${name}" takes over ${items} from the project "${whole}", whose folder this was; that project cannot start any more`
+  return { takesOver, moves, notes: ofFormer.length > 0 ? [note] : [] }
+}
+
+function exists({ sightings }: Disk, place: DataPlace): boolean {
+  return 'volume' in place || sightings[place.path]?.content !== 'missing'
+}

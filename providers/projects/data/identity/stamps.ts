@@ -1,0 +1,139 @@
+/* Tells the folder that has a project's data from another one under its name, as `witnesses.ts` does for volumes. */
+
+import { isDeepStrictEqual } from 'node:util'
+import { generationOf, generationText } from '../../model/generation.ts'
+import { isPooled } from '../../model/pooled.ts'
+import type { Project } from '../../model/project.ts'
+import type { Version } from '../../model/version.ts'
+import { isOnlyRead } from '../account/uses.ts'
+import type { DataHost } from '../data-host.ts'
+import { syncDisksSoon } from '../file-systems.ts'
+import type { IdentityMark, ProjectMarks } from '../marks.ts'
+import { comparedKeysOf } from '../names/folder-links.ts'
+import { type DataLocations, groupsOf, placeText } from '../places.ts'
+import { noData, restoreCommand } from '../presence.ts'
+import { homeOf } from '../settle.ts'
+import { hasStamp, lookAtDisk, ownersOf, stampOf } from './owners.ts'
+
+/** The data on which a version starts. */
+export interface StartingData {
+  readonly project: Project
+  readonly version: Version
+  readonly places: DataLocations
+}
+
+/**
+ * Checks the folders before a start. A folder of configuration is exempt, because a checkout replaces it and a deploy compares its files.
+ * @throws ProjectError `PRJ_NO_DATA` if a name leads to another folder than at the last start; DockerError, ResticError
+ */
+export async function demandSameFolders(
+  host: DataHost,
+  data: StartingData,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<void> {
+  const { project, version } = data
+  const { identity } = marks
+  // A first deploy takes the folders as its plan has shown them.
+  if (!identity || project.current === null || identity.tenure !== tenureOf(host, project, marks)) return
+  const exempt = comparedKeysOf(host, version)
+  const noted = foldersOf(data).filter(
+    ({ key, path }) => stampOf(identity, key, path) && !exempt.includes(key),
+  )
+  const disk = noted.length > 0 && (await lookAtDisk(host, { own: noted.map(({ path }) => path) }, signal))
+  // If the marks were copied too, the whole host has got another disk.
+  if (!disk || !hasStamp(disk.sightings[host.dataDir()], identity.dataDir)) return
+  for (const { key, path } of noted) {
+    const found = disk.sightings[path]
+    if (found?.content === 'missing' || found?.content === 'unseen') continue
+    if (hasStamp(found, stampOf(identity, key, path))) continue
+    const other = ownersOf(disk, path).find((owner) => owner.project !== project.name)
+    const what = other
+      ? `leads to the data of the project "${other.project}" now`
+      : `is not the folder on which the project last ran, but ${found?.content === 'empty' ? 'an empty one' : 'a copy or a new one'}`
+    throw noData(
+      `${placeText({ path })} on ${host.node} ${what}. If you have moved the project's folder, deploy from its new place. ` +
+        `To go on with what is there now: sudo constellation projects move ${project.name} ${host.node} --existing. ` +
+        `To restore the newest backup: ${restoreCommand(project, host.node)}`,
+    )
+  }
+}
+
+/** Notes the stamps of the folders on which projects start, and of the folders of their Compose files. */
+export class FolderStamps {
+  readonly #host: DataHost
+  /** What this run of the agent has noted last, by project. */
+  readonly #noted = new Map<string, string>()
+
+  constructor(host: DataHost) {
+    this.#host = host
+  }
+
+  /** Call it after `demandSameFolders`. Never rejects, since the next start tries again. */
+  async note(data: StartingData, signal: AbortSignal): Promise<void> {
+    const { node, log, marks } = this.#host
+    const { project, version, places } = data
+    const state = JSON.stringify([version.at, places, project.folders?.[node], homeOf(project, node)])
+    if (Object.keys(places).length === 0 || this.#noted.get(project.name) === state) return
+    try {
+      await marks.alone(project.name, () => this.#write(data, signal))
+      this.#noted.set(project.name, state)
+    } catch (err) {
+      if (!signal.aborted)
+        log.warn({ err, project: project.name }, 'cannot remember the folders of a project')
+    }
+  }
+
+  async #write(data: StartingData, signal: AbortSignal): Promise<void> {
+    const host = this.#host
+    const { project } = data
+    const [folders, folder] = [foldersOf(data), project.folders?.[host.node]]
+    const own = [...folders.map(({ path }) => path), ...(folder === undefined ? [] : [folder])]
+    const disk = own.length > 0 && (await lookAtDisk(host, { own }, signal))
+    if (!disk) return
+    const marks = await host.marks.read(project.name, signal)
+    const stampAt = (path: string | undefined) => disk.sightings[path ?? '']?.stamp
+    const stamped = folders.flatMap(({ key, path }, _, __, stamp = stampAt(path)) =>
+      stamp ? { key, path, stamp } : [],
+    )
+    const [stamp, dataDir, generation] = [
+      stampAt(folder),
+      stampAt(host.dataDir()),
+      generationOf(project, host.node),
+    ]
+    const mark: IdentityMark = {
+      // The folder of the Compose file may have been moved already, and then its earlier stamp is what finds it.
+      ...marks.identity,
+      tenure: tenureOf(host, project, marks),
+      places: Object.fromEntries(stamped.map(({ key, path }) => [key, { path }])),
+      stamps: Object.fromEntries(stamped.map(({ key, stamp }) => [key, stamp])),
+      ...(folder !== undefined && stamp && { folder: { path: folder, stamp } }),
+      ...(dataDir && { dataDir }),
+      ...(generation && { generation: generationText(generation) }),
+    }
+    if (!isDeepStrictEqual(mark, marks.identity))
+      await host.marks.write(project.name, 'identity', mark, signal).then(syncDisksSoon)
+  }
+}
+
+/** Returns the outermost folders to which a version writes outside a pool. A container may replace those within them. */
+function foldersOf({
+  project,
+  version: { shape },
+  places,
+}: StartingData): readonly Record<'key' | 'path', string>[] {
+  const isWritten = (key: string): boolean =>
+    key.startsWith('folder:') &&
+    shape.data.some((item) => item.key === key && item.scope === 'local') &&
+    !isOnlyRead(shape, key)
+  return (isPooled(project) ? [] : groupsOf(places)).flatMap(([key = '']) => {
+    const place = places[key]
+    return place !== undefined && 'path' in place && isWritten(key) ? { key, path: place.path } : []
+  })
+}
+
+/** Changes when the agent itself puts other folders under the names, or a user says which data count. */
+function tenureOf({ node }: DataHost, project: Project, { renamed }: ProjectMarks): string {
+  const { acceptedAt, movedBy, restoredBy, undoneRestore } = homeOf(project, node) ?? {}
+  return [acceptedAt, movedBy, restoredBy, undoneRestore, renamed.length].join()
+}

@@ -1,0 +1,89 @@
+/* Pure functions that judge what the folder of a deploy leads to on one host: a moved folder is followed, and a copy is refused. */
+
+import { posix } from 'node:path'
+import { distinct } from '../../../../runtime/json.ts'
+import type { Sighting } from '../../../restic/sightings.ts'
+import { splitKey } from '../../model/data-keys.ts'
+import type { Project } from '../../model/project.ts'
+import { groupsOf, holds } from '../places.ts'
+import { judgeShared, judgeVolumes } from './copied.ts'
+import {
+  type FolderFacts,
+  type FolderQuestion,
+  type FolderVerdict,
+  isGone,
+  isOwn,
+  type Name,
+  recordedPlaces,
+} from './facts.ts'
+import { judgeOwn } from './moved.ts'
+import { ownersOf } from './owners.ts'
+import { formerProjectOf, judgeRenaming } from './renamed.ts'
+
+/** Returns the paths at which a host must look for `judgeFolder`. */
+export function pathsToJudge(
+  question: FolderQuestion,
+  node: string,
+  records: readonly Project[],
+): { readonly own: readonly string[]; readonly others: readonly string[] } {
+  const { name, folder } = question
+  const recorded = Object.values(recordedPlaces(records, name, node)).flatMap((place) =>
+    'path' in place ? place.path : [],
+  )
+  return {
+    own: [...(folder === null ? [] : [folder]), ...Object.values(namePaths(question))],
+    others: [...recorded, ...records.flatMap(({ folders }) => folders?.[node] ?? [])],
+  }
+}
+
+/** Decides what becomes of the data that the names of a deploy lead to. */
+export function judgeFolder(facts: FolderFacts): FolderVerdict {
+  const { disk, found, name } = facts
+  const names = Object.entries(namePaths(facts)).map(
+    ([key, path]): Name => ({
+      key,
+      path,
+      seen: disk.sightings[path] as Sighting,
+      owners: ownersOf(disk, path),
+    }),
+  )
+  const recorded = recordedPlaces(facts.records, name, facts.node)
+  const isUndecided = ({ key, path, owners }: Name): boolean => {
+    if (owners.some((owner) => !owner.wasMoved && isOwn(facts, owner.project))) return false
+    const place = found === null ? recorded[key] : found[key]
+    if (found !== null) return place === undefined || holds(place, { path })
+    return key.startsWith('folder:') && place !== undefined && isGone(facts, key, place)
+  }
+  const undecided = names.filter(isUndecided)
+  const former = formerProjectOf(facts, undecided)
+  const parts = [
+    ...judgeOwn(facts, names),
+    ...(former === undefined
+      ? [...undecided.map((each) => judgeShared(facts, each)), ...judgeVolumes(facts)]
+      : [judgeRenaming(facts, former, names)]),
+  ]
+  const all = <Field extends keyof FolderVerdict>(field: Field) =>
+    distinct(
+      parts.flatMap((part): readonly unknown[] => part[field] ?? []),
+    ) as unknown as FolderVerdict[Field]
+  return {
+    ...{ refusals: all('refusals'), refusalsHere: all('refusalsHere'), notes: all('notes') },
+    ...{ moves: all('moves'), inPool: all('inPool'), takesOver: all('takesOver') },
+  }
+}
+
+/** Returns the paths that the Compose file names on this host, by key. A folder within another one goes with that. */
+function namePaths({ shape, folder, found }: FolderQuestion): Readonly<Record<string, string>> {
+  const stored = shape.data.flatMap(({ key, scope }) =>
+    scope === 'local' || scope === 'excluded' ? key : [],
+  )
+  const paths = [...new Set([...stored, ...Object.keys(found ?? {})])].flatMap((key) => {
+    const { kind, rest } = splitKey(key)
+    if (kind === 'folder' && folder !== null) return [[key, { path: posix.resolve(folder, rest) }] as const]
+    return kind === 'path' && found?.[key] ? [[key, { path: rest }] as const] : []
+  })
+  const outermost = groupsOf(Object.fromEntries(paths)).flat()
+  return Object.fromEntries(
+    paths.flatMap(([key, { path }]) => (outermost.includes(key) ? [[key, path]] : [])),
+  )
+}
