@@ -15,6 +15,7 @@ import {
   type NamePlan,
 } from '../name-changes.ts'
 import { hostPathOf, statIfThere, syncFolder } from './host-files.ts'
+import { movedMountsOf } from './identity.ts'
 import { immovableAt, requireMovable } from './immovable.ts'
 import { dropPlaceholder, entryAt, isPlaceholder, mountsByKind, resolveName } from './placeholders.ts'
 import { completeSwap, deleteStaged, hasData, isUsersEntry, planSwap, setAside } from './swaps.ts'
@@ -103,10 +104,11 @@ export async function unlinkNames(links: readonly NameLink[]): Promise<NameLink[
 }
 
 /**
- * Mounts paths of a pool under these names. A name that has other data stays as it is.
+ * Mounts paths of a pool under these names. A name that has other data stays as it is. Returns the names that it has mounted anew.
  * @param links their targets are relative to `pool`
  */
-export async function showNames(links: readonly NameLink[], pool: string): Promise<void> {
+export async function showNames(links: readonly NameLink[], pool: string): Promise<string[]> {
+  const mounted: string[] = []
   const [dataDir = pool] = pool.split('/.pools/')
   for (const { name, target } of links) {
     const entry = await resolveName(name)
@@ -118,25 +120,34 @@ export async function showNames(links: readonly NameLink[], pool: string): Promi
     if (isMounted && found?.dev === wanted.dev && found.ino === wanted.ino) continue
     await unmount(entry)
     if ((await hasData(entry)) || (await isOfServer(entry, dataDir))) continue
-    if (!mountsByKind().others.includes(entry)) {
+    // A running container may have mounted the empty folder, and would be left with one that is deleted.
+    const isReady =
+      (await isPlaceholder(entry)) &&
+      (await statIfThere(entry))?.[wanted.isFile() ? 'isFile' : 'isDirectory']()
+    if (!isReady && !mountsByKind().others.includes(entry)) {
       await rm(entry, { recursive: true, force: true })
       await mkdir(dirname(entry), { recursive: true })
       // Between a boot and this mount, the mode keeps ordinary users from writing below it.
       await (wanted.isDirectory() ? mkdir(entry, 0) : writeFile(entry, '', { mode: 0 }))
     }
     await run(['mount', '--no-mtab', '--no-canonicalize', '--bind', source.path, entry])
+    mounted.push(name)
   }
+  return mounted
 }
 
 /** Ends the mounts of `showNames`, and leaves links into the pool, which lead nowhere unless this host has the live data. */
 export async function hideNames(links: readonly NameLink[]): Promise<void> {
   for (const { name, target } of links) {
-    const entry = await resolveName(name)
-    await unmount(entry)
-    if (!(await isPlaceholder(entry))) continue
-    await dropPlaceholder(entry)
-    await symlink(target, entry)
-    await syncFolder(dirname(entry))
+    const named = await resolveName(name)
+    const moved = mountsByKind().ofPools.includes(named) ? [] : await movedMountsOf(name, target)
+    for (const entry of [named, ...moved]) {
+      await unmount(entry)
+      if (!(await isPlaceholder(entry))) continue
+      await dropPlaceholder(entry)
+      await symlink(target, entry)
+      await syncFolder(dirname(entry))
+    }
   }
 }
 

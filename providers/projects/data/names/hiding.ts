@@ -13,6 +13,13 @@ export async function hidePool(host: DataHost, shown: ShownMark, signal: AbortSi
   if (links.length > 0) await helperOf(host).run('hideNames', [links], signal)
 }
 
+/** Ends the mounts of a pool's folders, and leaves nothing under their names. */
+export async function forgetFolders(host: DataHost, shown: ShownMark, signal: AbortSignal): Promise<void> {
+  await hidePool(host, shown, signal)
+  const links = linksOf(shown)
+  if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
+}
+
 /** Frees the user's names from a pool that the project no longer uses. */
 export async function forgetPool(
   host: DataHost,
@@ -21,9 +28,7 @@ export async function forgetPool(
   signal: AbortSignal,
 ): Promise<void> {
   const { storage, marks } = host
-  await hidePool(host, shown, signal)
-  const links = linksOf(shown)
-  if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
+  await forgetFolders(host, shown, signal)
   for (const name of Object.values(shown.places))
     if ('volume' in name && (await storage.volume(name.volume, signal))?.Labels?.[POOL_LABEL] === shown.pool)
       await dropVolume(storage, project, name.volume, signal)

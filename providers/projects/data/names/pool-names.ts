@@ -12,7 +12,9 @@ import { settle, updateMarks } from '../settle.ts'
 import { placesIn, readIndex } from '../standby/layout.ts'
 import type { ProjectPool } from '../standby/project-pool.ts'
 import { POOL_LABEL } from '../storage.ts'
+import { restartEarlyReaders } from './early-readers.ts'
 import { comparedKeysOf } from './folder-links.ts'
+import { forgetFolders } from './hiding.ts'
 import { planSwaps, userNamesOn } from './planning.ts'
 import { helperOf, rename } from './renaming.ts'
 import { userNameOf } from './user-names.ts'
@@ -109,7 +111,11 @@ export async function showPool(data: PooledData, signal: AbortSignal): Promise<b
     for (const [key, name] of Object.entries(names))
       if ('volume' in name) bound.push(await bind(data, key, name.volume, index[key] ?? '', signal))
       else links.push({ name: name.path, target: posix.join('live', index[key] ?? '') })
-    if (links.length > 0) await helperOf(host).run('showNames', [links, pool.files.path], signal)
+    const paths =
+      links.length > 0 ? await helperOf(host).run('showNames', [links, pool.files.path], signal) : []
+    // A restart waits for the container's stop, which must not hold up the project.
+    if (paths.length > 0)
+      void restartEarlyReaders(host, project.name, { paths, mountedAtMs: Date.now() }, signal)
     return taken.length === 0 && !bound.includes(false)
   })
 }
@@ -141,6 +147,11 @@ async function markShown(
     places: { ...shown?.places, ...names },
     targets: { ...shown?.targets, ...Object.fromEntries(targets) },
   }
+  // No mark would list such a mount any more, and it would go on showing an epoch that has ended.
+  const former = Object.entries(shown?.places ?? {}).filter(
+    ([key, place]) => !isDeepStrictEqual(mark.places[key], place),
+  )
+  if (shown !== null) await forgetFolders(pool.host, { ...shown, places: Object.fromEntries(former) }, signal)
   if (!isDeepStrictEqual(mark, shown)) await marks.write(project.name, 'shown', mark, signal)
   await marks.reuse(project.name, left, Object.values(names), signal)
   if (used === null) return
