@@ -3,6 +3,8 @@ import type { ConsensusClient } from '../../../consensus/client.ts'
 import { replaceFile } from '../../../runtime/atomic-file.ts'
 import type { Timer, Timers } from '../../../runtime/clock.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
+import type { BackupPolicy, TargetAccess } from '../model/backups/policy.ts'
+import { projectOf } from '../model/groups.ts'
 import { isSingleWithoutData } from '../model/mode.ts'
 import type { Project } from '../model/project.ts'
 
@@ -28,9 +30,26 @@ interface StartGateCollaborators {
   readonly onOpen: () => void
 }
 
+/** Tells whether another host could restore data that this host runs a project on, because their backups lie elsewhere. */
+export function isRestorableElsewhere(
+  node: string,
+  records: Iterable<Project>,
+  policies: ReadonlyMap<string, BackupPolicy>,
+): boolean {
+  const isElsewhere = ({ address }: TargetAccess): boolean =>
+    !address.startsWith('/') && !address.startsWith(`${node}:`)
+  return Iterator.from(records).some(
+    (each) =>
+      policies.get(projectOf(each))?.targets.some(isElsewhere) &&
+      each.wanted === 'running' &&
+      each.homes.length === 1 &&
+      each.homes[0]?.node === node,
+  )
+}
+
 /**
  * Decides when the runner may act on its saved records. In a cluster of two no lease protects a project, and the other host may have
- * taken it over while this host was off. So after a boot the runner waits much longer for a leader than after a restart of the agent.
+ * taken it over or restored it while this host was off. So after a boot the runner waits much longer for a leader than after a restart of the agent.
  */
 export class StartGate {
   readonly #options: StartGateOptions
@@ -84,10 +103,15 @@ export class StartGate {
     this.#isOutdated ||= this.#isReturning
   }
 
-  /** Call it once the runner has records that a leader has confirmed. Never rejects. */
-  confirmed(records: readonly Project[]): Promise<void> {
+  /**
+   * Call it once the runner has records that a leader has confirmed. Never rejects.
+   * @param isRestorable as `isRestorableElsewhere`
+   */
+  confirmed(records: readonly Project[], isRestorable = false): Promise<void> {
     this.#isOutdated = this.#isReturning
-    return this.open(records.some((each) => each.standby !== undefined || isSingleWithoutData(each)))
+    return this.open(
+      isRestorable || records.some((each) => each.standby !== undefined || isSingleWithoutData(each)),
+    )
   }
 
   /** Starts the runner unless it runs, and resolves when a restart of the agent in this boot would not wait again. Never rejects. */

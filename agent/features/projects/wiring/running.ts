@@ -24,6 +24,7 @@ import {
 import { supportsStartInterval } from '../../../../providers/projects/runner/plan/start-interval.ts'
 import { reportingOf } from '../../../../providers/projects/runner/reporting.ts'
 import { Runner } from '../../../../providers/projects/runner/runner.ts'
+import { isRestorableElsewhere } from '../../../../providers/projects/runner/start-gate.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { runtimeDirectory } from '../../../../runtime/runtime-directory.ts'
@@ -144,19 +145,31 @@ export function setUpRunning(
     { retryMs: 2_000 },
     { timers, step: offer, failed: (err) => log.debug({ err }, 'cannot offer to run projects yet') },
   )
+  const isRestorable = (): boolean =>
+    isRestorableElsewhere(node, store.projects.values.values(), store.backups.values)
+  let wasRestorable = false
   const records = new Follower(
     { selector: { kind: 'prefix', prefix: store.prefixes.projects }, consistency: 'default' },
     {
       client,
       log,
-      alsoOn: (wake) => client.onStatus(() => gate.isOutdated && wake()),
+      alsoOn(wake) {
+        const ends = [
+          client.onStatus(() => gate.isOutdated && wake()),
+          store.onChange(() => isRestorable() !== wasRestorable && wake()),
+        ]
+        return () => {
+          for (const end of ends) end()
+        }
+      },
       take: async (_view, _isCurrent, call) => {
         await store.projects.refresh('stale', call)
         confirmed = recordsOn(store.projects.values, node)
         clusterNetworks.peek()?.exchange.wake()
         addresses.wake()
         await runner.take(confirmed)
-        await gate.confirmed([...confirmed.values()])
+        wasRestorable = isRestorable()
+        await gate.confirmed([...confirmed.values()], wasRestorable)
       },
     },
   )

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { requireStillHolder } from '../../../../providers/projects/data/standby/opening.ts'
-import { StartGate } from '../../../../providers/projects/runner/start-gate.ts'
+import { isRestorableElsewhere, StartGate } from '../../../../providers/projects/runner/start-gate.ts'
 import { memoryLog } from '../../../discovery/health/fixtures.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 
@@ -86,6 +86,19 @@ t.test('a host of a larger cluster does not wait', async (t) => {
   const { world, runsAfter } = (await hostWith(t))('second')
   world.pair = undefined
   t.ok(await runsAfter(5))
+})
+
+t.test('a host that boots alone waits if the other could have restored its data', async (t) => {
+  const wiki = { name: 'wiki', wanted: 'running', homes: [{ node: 'n1' }] }
+  const waits = async (address: string, record = wiki): Promise<boolean> => {
+    const start = await hostWith(t, [])
+    const policies = new Map([['wiki', { targets: [{ address }] }]])
+    await start('first').gate.confirmed([], isRestorableElsewhere('n1', [record], policies))
+    return !(await start('second').runsAfter(5))
+  }
+  for (const address of ['n2:/backups', 's3:https://s3.example.com/b']) t.ok(await waits(address), address)
+  for (const address of ['n1:/backups', '/backups']) t.notOk(await waits(address), address)
+  t.notOk(await waits('n2:/backups', { ...wiki, homes: [{ node: 'n2' }] }), 'the data are not here')
 })
 
 t.test('a host does not wait if nothing could be taken over', async (t) => {
