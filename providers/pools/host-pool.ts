@@ -108,6 +108,10 @@ export class HostPool implements Pool {
     return this.#ask('renameSnapshot', [name, to], signal)
   }
 
+  copySnapshot(name: string, to: string, signal: AbortSignal): Promise<void> {
+    return this.#ask('copySnapshot', [name, to], signal)
+  }
+
   flush(signal: AbortSignal): Promise<void> {
     return this.#ask('flush', [], signal)
   }

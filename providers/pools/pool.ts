@@ -85,6 +85,8 @@ export interface Pool {
   deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void>
   /** Gives a snapshot a name that no other has. */
   renameSnapshot(name: string, to: string, signal: AbortSignal): Promise<void>
+  /** Gives the contents of a snapshot a second name, unless that exists. It takes no room. */
+  copySnapshot(name: string, to: string, signal: AbortSignal): Promise<void>
   /** Brings all earlier writes to this host's disk. @throws PoolError if the pool may have lost one of them */
   flush(signal: AbortSignal): Promise<void>
   /** Yields a snapshot as a compressed stream: only its difference to `parent`, if given. The parent may be the newer of the two. */

@@ -191,6 +191,14 @@ export class StoredPool {
     })
   }
 
+  copySnapshot(call: HelperCall, name: string, to: string): Promise<void> {
+    const copy = this.#snapshot(to)
+    return this.#change(call, async () => {
+      if (!(await this.#isStored(copy)))
+        await this.#hiding(copy, () => createSnapshot(this.#snapshot(name), copy))
+    })
+  }
+
   flush(call: HelperCall): Promise<void> {
     return this.#change(call, () => this.#changeCheck.flush('awaited'))
   }

@@ -12,6 +12,7 @@ import { lookFor, lookInto, pathsOf } from './looking.ts'
 import { leftMarkOf, usedPlace, wasUsed } from './marks.ts'
 import { aliasesOf } from './names/aliases.ts'
 import { isSetAside } from './names/departure.ts'
+import { refilledNames, withNamesCounted } from './names/refilled.ts'
 import { holds, nestedPlace, shortHash, usualPlace, withoutEnd } from './places.ts'
 import { demandMounted } from './presence.ts'
 import type { HostSurvey } from './survey.ts'
@@ -44,11 +45,13 @@ export async function surveyHost(
   const { storage } = host
   const { name, shape, folder } = question
   const filters = { label: [`${COMPOSE_LABELS.project}=${name}`] }
-  const [listed, { Volumes }, marks] = await Promise.all([
+  const [listed, { Volumes }, stored] = await Promise.all([
     storage.call(signal, (docker, abortSignal) => docker.listContainers({ all: true, filters, abortSignal })),
     storage.call(signal, (docker, abortSignal) => docker.listVolumes({ filters, abortSignal })),
     host.marks.alone(name, () => host.marks.read(name, signal)),
   ])
+  const names = await refilledNames(host, stored, signal)
+  const marks = withNamesCounted(stored, names)
   const containers = listed
     .filter(({ Labels }) => Labels[COMPOSE_LABELS.oneOff] !== 'True' && !(LABELS.oneOff in Labels))
     .sort((a, b) => Number(b.State === 'running') - Number(a.State === 'running') || b.Created - a.Created)
@@ -127,6 +130,7 @@ export async function surveyHost(
       places[item.key] = place
   }
   const taken = Object.values(places)
+  const refilled = Object.entries(places).filter(([, place]) => names.some((each) => holds(each, place)))
   const replacedPools = marks.notes.flatMap(({ pools = [] }) => pools)
   const plain = containers.filter(({ Labels }) => !(LABELS.project in Labels))
   return {
@@ -134,6 +138,7 @@ export async function surveyHost(
     places: Object.fromEntries(Object.entries(places).sort(byKey)),
     ...{ isCertain, outdated, lacking, neverUsed },
     ...(hasOnlyNewFolders && { hasOnlyNewFolders }),
+    ...(refilled.length > 0 && { refilled: Object.fromEntries(refilled.sort(byKey)) }),
     unused: [...others]
       .sort(byKey)
       .map(([, place]) => place)

@@ -23,6 +23,7 @@ import { unblock } from './names/arrival.ts'
 import { isSetAside, leaving, vacateLeft } from './names/departure.ts'
 import { clearForEmptyStart, nameForNewItem } from './names/empty-start.ts'
 import { FolderLinks, poolFoldersOf } from './names/folder-links.ts'
+import { acceptRefilled } from './names/refilled.ts'
 import { helperOf } from './names/renaming.ts'
 import { showsNamesAtStart } from './names/timing.ts'
 import { requireNoNestedLinks } from './nested-links.ts'
@@ -141,6 +142,10 @@ export class LocalData implements RunnerData {
     return (await import('./joining.ts')).findOwnData(this.#host, project, plan, signal)
   }
 
+  isOutdated(project: Project): boolean {
+    return isPooled(project) && this.#standbys().isOutdated(project)
+  }
+
   requireLent(start: Borrowing, signal: AbortSignal): Promise<void> {
     return requireLentData(this.#host.node, this.#standbys, start, signal)
   }
@@ -220,7 +225,9 @@ export class LocalData implements RunnerData {
   ): Promise<DataLocations> {
     const host = this.#host
     const { name } = project
-    const marks = await clearForEmptyStart(host, project, items, await settle(host, project, signal), signal)
+    let marks = await clearForEmptyStart(host, project, items, await settle(host, project, signal), signal)
+    if (project.current === null && home !== undefined)
+      marks = await acceptRefilled(host, name, home, marks, signal)
     const places: Record<string, DataPlace> = {}
     const fresh: Choice[] = []
     const choices: Choice[] = []

@@ -29,6 +29,8 @@ export interface HostSurvey {
   readonly running: number
   readonly unused: readonly DataPlace[]
   readonly outdated: DataLocations
+  /** Those of `places` that the project had left, and that somebody has filled again. */
+  readonly refilled?: DataLocations
   readonly lacking: readonly string[]
   /** Those of `lacking` that no mark and no container of the project names. A host of 0.2.0 does not tell. */
   readonly neverUsed?: readonly string[]
@@ -53,6 +55,8 @@ export interface DataSurvey {
   readonly unused: readonly { readonly node: string; readonly place: DataPlace }[]
   /** Data that a move has left behind. They never count, but say that there were newer ones. */
   readonly outdated: readonly Home[]
+  /** The places of `homes` that a move had vacated, and that somebody has filled again. Absent if there is none. */
+  readonly refilled?: readonly Home[]
   /** The hosts that lack absolute paths or external volumes, with the keys of those items. */
   readonly lacking: readonly { readonly node: string; readonly keys: readonly string[] }[]
   /** The keys of `lacking` under which no host has data, or has ever had any. */
@@ -97,8 +101,10 @@ export function surveyOf(answers: ReadonlyMap<string, HostSurvey>, silent: reado
     lacking.flatMap((key) => (neverUsed.includes(key) ? [] : { node, key })),
   )
   const uncertain = withData.flatMap(({ node, places, isCertain }) => (isCertain ? [] : { node, places }))
+  const refilled = hosts.flatMap(({ node, refilled: places }) => (places ? { node, places } : []))
   return {
     ...(pool && { pool }),
+    ...(refilled.length > 0 && { refilled }),
     ...(certain.length > 0 && uncertain.length > 0 && { uncertain }),
     ...(lost.length > 0 && { lost }),
     ...(excluded.length > 0 && { excluded }),

@@ -1,11 +1,13 @@
 import { lasting } from '../../../runtime/words.ts'
 import { excludedOf, itemsText } from '../model/pool-contents.ts'
-import { isPooled } from '../model/pooled.ts'
+import { dataHolderOf, isPooled } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { LAG_MS } from '../model/standby.ts'
 import { nodeOf } from '../schedule/cluster.ts'
 import { poolReportOf } from '../schedule/standby/choosing.ts'
+import { newerBackupIn, standbyGenerationOf } from '../schedule/standby/newer-data.ts'
 import type { DataLoss } from './answers.ts'
+import type { KnownBackup } from './outage.ts'
 import type { Present } from './present.ts'
 
 interface RemainingCopy {
@@ -72,20 +74,44 @@ export function withExcludedLoss(
     : { ...loss, text: `${loss.text}; ${text}` }
 }
 
+/** Returns a remaining backup with writes that the remaining standby lacks, if the holder is among the lost hosts. */
+export function backupBeyondStandby(
+  record: Project,
+  lost: ReadonlySet<string>,
+  present: Present,
+): KnownBackup | undefined {
+  const holder = dataHolderOf(record)
+  if (!lost.has(holder) || !survives(record.standby?.node ?? '', lost, present)) return undefined
+  return newerBackupIn(
+    remainingBackupsOf(record, holder, lost, present),
+    standbyGenerationOf(record, present.cluster),
+  )
+}
+
+function remainingBackupsOf(
+  record: Project,
+  home: string,
+  lost: ReadonlySet<string>,
+  present: Present,
+): readonly KnownBackup[] {
+  return present.facts
+    .backupsOf(record, home)
+    .filter(({ node }) => node === null || survives(node, lost, present))
+}
+
 function newestCopyOf(
   record: Project,
   home: string,
   lost: ReadonlySet<string>,
   present: Present,
 ): RemainingCopy {
-  const backups = present.facts
-    .backupsOf(record, home)
-    .filter(({ node }) => node === null || survives(node, lost, present))
-    .map(({ atMs }): RemainingCopy => {
-      const ms = present.cluster.nowMs - atMs
-      return { remains: 'backup', ms, lacks: `${writesText(ms)}, which no remaining backup has` }
-    })
-  const standby = survives(record.standby?.node ?? '', lost, present) ? standbyCopyOf(record, present) : []
+  const backups = remainingBackupsOf(record, home, lost, present).map(({ atMs }): RemainingCopy => {
+    const ms = present.cluster.nowMs - atMs
+    return { remains: 'backup', ms, lacks: `${writesText(ms)}, which no remaining backup has` }
+  })
+  const isUseful =
+    survives(record.standby?.node ?? '', lost, present) && !backupBeyondStandby(record, lost, present)
+  const standby = isUseful ? standbyCopyOf(record, present) : []
   const [newest] = [...standby, ...backups].sort((a, b) => a.ms - b.ms)
   return (
     newest ?? {

@@ -1,4 +1,5 @@
 import type { Project } from '../model/project.ts'
+import type { ComparedBackup } from '../schedule/standby/newer-data.ts'
 
 /** The loss of some hosts at the same moment. */
 export interface Outage {
@@ -8,9 +9,7 @@ export interface Outage {
 }
 
 /** The newest backup on one target. */
-export interface KnownBackup {
-  /** The moment whose data it has, in milliseconds since 1970. */
-  readonly atMs: number
+export interface KnownBackup extends ComparedBackup {
   /** The host that stores it; null for a target outside the cluster. */
   readonly node: string | null
 }

@@ -1,4 +1,5 @@
 import { abridged } from '../../../runtime/text.ts'
+import { choicesIn } from '../model/divergence.ts'
 import { addressOf } from '../model/groups.ts'
 import { lackedOn } from '../model/pool-contents.ts'
 import { dataHolderOf } from '../model/pooled.ts'
@@ -6,10 +7,11 @@ import type { Project } from '../model/project.ts'
 import { copiesOf, liveVersions } from '../model/record.ts'
 import { type Cluster, statusOf, troubleOf } from '../schedule/cluster.ts'
 import { neededBy } from '../schedule/dependencies.ts'
+import { choicesWithBackup, divergenceOf } from '../schedule/standby/newer-data.ts'
 import { summaryOf } from '../schedule/summary.ts'
 import type { GroupForecast } from './answers.ts'
 import { type Reason, reasonFor } from './causes.ts'
-import { lossByTakeover, lossForGood, withExcludedLoss } from './data-loss.ts'
+import { backupBeyondStandby, lossByTakeover, lossForGood, withExcludedLoss } from './data-loss.ts'
 import type { DryRun } from './dry-run.ts'
 import type { Present } from './present.ts'
 import { backupRemedy, remediesFor } from './remedies.ts'
@@ -36,7 +38,13 @@ export function groupForecastOf(record: Project, comparison: Comparison): GroupF
     ? lossByTakeover(record, present)
     : lossForGood(run.latest(record), run.outage.lost, present)
   const data = withExcludedLoss(ofPool, record, run.outage.lost)
+  const divergence = divergenceOf(record, present.cluster)
+  const backup = outcome === 'takeover' ? undefined : backupBeyondStandby(record, run.outage.lost, present)
   const remedies = [
+    ...(divergence ? choicesIn(record, divergence) : []),
+    ...(backup
+      ? choicesWithBackup(record, backup).map((each) => ({ ...each, text: `after the loss, ${each.text}` }))
+      : []),
     ...(outcome === 'down' && cause !== null ? remediesFor(run.latest(record), cause, run) : []),
     ...(ofPool?.remains === 'nothing' ? [backupRemedy(record, run)] : []),
   ]

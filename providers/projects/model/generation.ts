@@ -120,19 +120,24 @@ function generationInEpoch({ standby }: PooledProject, epoch: number, position: 
   const own = epochs.find(({ number }) => number === epoch)
   const branchOf = ({ number, base, last }: Partial<(typeof epochs)[number]>): string =>
     idOf([pool, number, base, last])
-  let [base] = snapshotsIn([own?.base ?? ''])
+  let origin = own
   const earlier = epochs
     .filter(({ number }) => own !== undefined && number < epoch)
     .reverse()
     .map((each): BranchPart => {
-      const branch = branchOf(each)
-      // The data have come from a backup, from the disk, or from an epoch that the record does not know.
+      const [branch, [base]] = [branchOf(each), snapshotsIn([origin?.base ?? ''])]
+      const backup = parseGeneration(origin?.restoredFrom)
+      if (backup !== null)
+        return {
+          branch,
+          position: [backup, ...backup.earlier].find((part) => part.branch === branch)?.position ?? null,
+        }
+      // The data have come from an old backup, from the disk, or from an epoch that the record does not know.
       if (base === undefined || base.epoch === 0 || base.epoch > each.number)
         return { branch, position: null }
       if (base.epoch !== each.number) return { branch, position: 0 }
-      const position = base.atMs
-      base = snapshotsIn([each.base ?? ''])[0]
-      return { branch, position }
+      origin = each
+      return { branch, position: base.atMs }
     })
   return { branch: branchOf(own ?? { number: epoch }), position, earlier }
 }

@@ -2,6 +2,7 @@ import { backoffMs } from '../../../runtime/backoff.ts'
 import { operationOf } from './operation.ts'
 import type { Project } from './project.ts'
 import { copiesOf, versionOf, without } from './record.ts'
+import { snapshotsIn } from './snapshots.ts'
 import type { DataEpoch, Standby } from './standby.ts'
 
 const EPOCHS_KEPT = 10
@@ -92,6 +93,15 @@ export function withoutStandby(project: Project): Project {
 /** Returns the epoch that `rollback --with-data` has begun for a version. Its field `last` names the snapshot of the replaced data. */
 export function rollbackEpochOf({ standby }: Project, version: number | string): DataEpoch | undefined {
   return standby?.epochs.findLast(({ rollback }) => rollback?.to === version)
+}
+
+/** Tells whether a standby's snapshot has the data that the last restore has replaced, so that a takeover from it undoes that restore. */
+export function hasMissedRestore({ standby }: PooledProject, snapshot: string | undefined): boolean {
+  const [copy] = snapshotsIn([snapshot ?? ''])
+  const restore = standby.epochs.findLast(({ base, last }) => base !== last)
+  return (
+    copy !== undefined && restore !== undefined && copy.epoch < restore.number && copy.name !== restore.base
+  )
 }
 
 /** Returns the newest version that may be writing the data. A canary counts, because its jobs may have migrated them. */

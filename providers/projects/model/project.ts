@@ -242,7 +242,8 @@ export interface FailedStart {
 }
 
 /** The backup that a move restores. */
-export interface RestoredBackup extends Pick<StoredBackup, 'id' | 'atMs' | 'snapshot' | 'bytes'> {
+export interface RestoredBackup
+  extends Pick<StoredBackup, 'id' | 'atMs' | 'snapshot' | 'bytes' | 'generation'> {
   readonly target: TargetAccess
   /** The name of the project that was backed up. */
   readonly repository: string

@@ -19,6 +19,7 @@
  * - With `--confirm-writes`, the record must say `confirming`, and the copy may then have any age (`confirmation/held-writes.ts`).
  * - After an orderly shutdown of the holder (`ShutdownMark`), that copy must also have all writes.
  * - A subvolume of an ended epoch is deleted only once a snapshot has its contents. Only a user deletes a snapshot of unsent writes.
+ * - A copy with writes that the holder lacks is kept as unsent writes. In a running epoch the holder then stops (`divergence.ts`).
  * - A host whose pool has a later epoch than the record, as after a restore of the cluster, changes nothing in it.
  *
  * Files
@@ -35,6 +36,8 @@ export interface DataEpoch {
   readonly base: string | null
   /** The last snapshot that was secured of the epoch before. Later writes of that epoch are unsent. */
   readonly last: string | null
+  /** If it begins with a backup: the `generationText` of that. */
+  readonly restoredFrom?: string
   /** The holder has created the subvolume, so a missing subvolume means lost data. */
   readonly isCreated: boolean
   /** The holder makes the names of the Compose file lead to the data. An epoch of 0.7.0 has only names with the id of the pool. */
@@ -105,6 +108,10 @@ export interface PoolReport {
   readonly currentEpoch: number | null
   /** Of a copy that is not current: the moment whose data it has, in milliseconds since 1970. */
   readonly copiedAtMs: number | null
+  /** Of a copy that is not current: the name of its snapshot. Releases before 0.9.0 lack this and the next field. */
+  readonly copy?: string
+  /** Of a holder that has stopped because `node` has writes that it lacks. `snapshot` has all of its own. */
+  readonly lack?: { readonly node: string; readonly epoch: number; readonly snapshot: string | null }
   /** Why it cannot do its part, in one line. */
   readonly problem: string | null
   /** The snapshots with writes that this host had not sent when another host took over. */

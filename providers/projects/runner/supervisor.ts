@@ -192,6 +192,10 @@ export class Supervisor {
     // A running container would keep its dead mount even after the pool has returned. Its next start waits for the data.
     const stranded = containers.filter((each) => each.isUp && context.hasLostLentData(each))
     if (stranded.length > 0) return this.#interrupt(stranded, signal).then(() => 0)
+    const outdated = context.with.data.isOutdated(context.project)
+      ? containers.filter(({ isUp }) => isUp)
+      : []
+    if (outdated.length > 0) return this.#interrupt(outdated, signal).then(() => 0)
     const conditions: CopyCondition[] = []
     const awaited = containers.filter(({ id }) => !unawaited.includes(id))
     this.#prepared.clear()

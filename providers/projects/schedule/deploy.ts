@@ -25,6 +25,7 @@ import {
 } from './placement-change.ts'
 import { withPresentMiddlewares } from './present-middlewares.ts'
 import { abortRollout } from './rollout.ts'
+import { requireNoDivergence } from './standby/newer-data.ts'
 import { requirePoolable } from './standby/poolable.ts'
 import { type StandbyOrder, withStandbyOrder } from './standby/wish.ts'
 import {
@@ -68,6 +69,7 @@ export function deployed(old: Project | null, deploy: Deploy, cluster: Cluster):
   const base = old === null || isRemoved(old) ? { ...fields, ...begun(deploy.name, old) } : old
   // Every deploy may change the placement. `superseded` applies the stricter rule for a new version.
   requireAllowed('scale', base)
+  requireNoDivergence(base, cluster)
   if (base.partOf === undefined && isolationOf(base) !== deploy.content.shape.isolation)
     throw new ProjectError('PRJ_BUSY', `"${base.name}" was restored or removed meanwhile`, {
       remedy: 'deploy again',

@@ -25,6 +25,7 @@ import { refused } from './placement-change.ts'
 import { withCopy, withLeaving } from './placing.ts'
 import { endAbortedRollout, INTERRUPTED } from './rollout.ts'
 import { poolReportOf } from './standby/choosing.ts'
+import { requireNoDivergence } from './standby/newer-data.ts'
 import { withPoolMove } from './standby/switching.ts'
 import { whyUnreadable } from './unreadable.ts'
 import { wayBackOf } from './way-back.ts'
@@ -138,6 +139,7 @@ function switchedOver(project: Project, move: Move, cluster: Cluster): Project {
       'PRJ_NO_DATA',
       `${down}; bring it back, or go on with the standby's copy: \`constellation projects takeover ${project.name}\``,
     )
+  requireNoDivergence(project, cluster)
   return withPoolMove(project, { ...move, kind: 'switchover', step: 'preparing' }, cluster)
 }
 

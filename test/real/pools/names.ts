@@ -28,6 +28,7 @@ export async function poolNameScenario(t: Test, site: PoolSite): Promise<void> {
   }
   const standbys = new Standbys(host, {
     store: { projects: { values: new Map() }, pools: { values: new Map() } },
+    statusOn: async () => null,
     isAlive: () => false,
     onChange: () => {},
   })

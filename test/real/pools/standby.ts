@@ -46,6 +46,7 @@ async function agentOf(site: PoolSite, node: string, world: World, bootId = 'fir
       return connect((server.address() as AddressInfo).port, '127.0.0.1')
     },
     epochOn: async (other) => world.agents.get(other)?.keeper.pool.newestEpoch ?? null,
+    statusOn: async (other) => world.agents.get(other)?.keeper.status ?? null,
     isAlive: () => false,
     isJoining: () => false,
     onChange: () => {},

@@ -336,7 +336,7 @@ async function dataFor(
   await refresh(context, leaderCall(reply))
   const project = projectAt(context, nameIn(reply.request))
   const { shape = { services: [], data: [], secrets: [] } } = liveVersions(project)[0] ?? {}
-  const { homes, outdated, silent } = await context.survey(project.name, shape, {
+  const { homes, outdated, refilled, silent } = await context.survey(project.name, shape, {
     signal: clientSignal(reply),
   })
   const found = [...homes, ...outdated].find(({ node }) => node === to)
@@ -346,7 +346,11 @@ async function dataFor(
       'PRJ_NO_DATA',
       `the data of "${project.name}" on ${to} were left behind by a move, and ${newer.node} has newer ones; name that host, or delete them there first`,
     )
-  if (found !== undefined) return { places: found.places }
+  // The names that have no data again get the stale ones back.
+  const rest = refilled?.some(({ node }) => node === to)
+    ? outdated.find(({ node }) => node === to)
+    : undefined
+  if (found !== undefined) return { places: { ...rest?.places, ...found.places } }
   const why = silent.includes(to)
     ? 'does not answer; try again'
     : `has no data of "${project.name}"; restore a backup with \`constellation projects restore ${project.name}\`, put them there, or begin without them with --empty`

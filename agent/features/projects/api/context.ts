@@ -43,7 +43,10 @@ export interface ProjectsContext extends ProjectRecords, Pick<Pinner, 'pin' | 'v
   surveyDomains(project: string, domains: readonly DomainRoute[], signal: AbortSignal): Promise<DomainSurvey>
   /** Looks at the middlewares that a project can use; undefined if this node serves no routes. */
   surveyLogins(project: string, signal: AbortSignal): Promise<LoginSurvey | undefined>
-  readonly pools: Pick<ClusterPools, 'inquire' | 'sight' | 'statusOf' | 'copyAgeOn' | 'deleteSnapshot'>
+  readonly pools: Pick<
+    ClusterPools,
+    'inquire' | 'sight' | 'statusOf' | 'copyAgeOn' | 'copyOn' | 'deleteSnapshot'
+  >
   readonly accounts: Pick<AccountHosts, keyof AccountHosts>
   readonly backups: BackupOperations
   readonly releases: ReleaseHosts

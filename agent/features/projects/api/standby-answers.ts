@@ -72,6 +72,9 @@ export const StandbyDetail = Type.Object({
   holder: text('The host that has the writable data'),
   node: nullable(text("The standby's host")),
   obstacle: Type.Optional(text('Why the standby could not start the project')),
+  newerOn: Type.Optional(
+    text('The host with writes that the holder lacks. The project waits until a user chooses'),
+  ),
   lacksVoter: Type.Optional(
     Type.Boolean({ description: 'The standby is ready, and is armed again once an absent voter is back' }),
   ),
@@ -141,7 +144,21 @@ const TakeoverPlan = Type.Object(
   { description: 'Null unless the cluster has two hosts, and this host lacks the other or a quorum' },
 )
 export type TakeoverPlan = Static<typeof TakeoverPlan>
-export const TakeoverPlanAnswer = Type.Object({ plan: nullable(TakeoverPlan) })
+
+const TakeoverComparison = Type.Array(
+  Type.Object({
+    name: text('The name of the project or group in routes'),
+    lines: Type.Array(
+      text("A restore or a backup that the standby's copy lacks, or a target that was not read"),
+    ),
+  }),
+  { description: 'Present with `compare`' },
+)
+export type TakeoverComparison = Static<typeof TakeoverComparison>
+export const TakeoverPlanAnswer = Type.Object({
+  plan: nullable(TakeoverPlan),
+  comparison: Type.Optional(TakeoverComparison),
+})
 
 export const DataRestoreRequest = Type.Object(
   {

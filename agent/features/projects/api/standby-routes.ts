@@ -4,7 +4,9 @@ import { dataHolderOf, isPooled } from '../../../../providers/projects/model/poo
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { nameIn } from '../../../http/base/api-requests.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
+import { firstParam } from '../../../http/base/query.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
+import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { isCurrent, refresh } from '../deploy/records.ts'
 import { ProjectDetail } from './answers.ts'
@@ -57,12 +59,19 @@ export function addStandbyRoutes(routes: Routes, context: ProjectsContext): void
     rules: 'own-copy',
     summary:
       'Check how this host could go on with a project without the other of two hosts. It changes nothing.',
+    query: query({
+      compare: "true: also compare the standby's copy with the backups, for up to ten seconds",
+    }),
     responses: { 200: { description: 'OK', json: TakeoverPlanAnswer }, ...REFUSALS },
     answer: answering(async (request, reply) => {
       const { takeoverPlan } = await import('../takeover/plan.ts')
       const hasQuorum = await isCurrent(context, leaderCall(reply))
       const project = projectAt(context, nameIn(request), !hasQuorum)
-      return { plan: await takeoverPlan(context, project, { hasQuorum, signal: clientSignal(reply) }) }
+      const signal = clientSignal(reply)
+      const plan = await takeoverPlan(context, project, { hasQuorum, signal })
+      if (firstParam(request.query, 'compare') !== 'true') return { plan }
+      const { compareCopies } = await import('../takeover/comparison.ts')
+      return { plan, comparison: await compareCopies(context, project, signal) }
     }),
   })
   routes.add({

@@ -4,9 +4,11 @@ import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { withAddress } from '../../../../providers/projects/model/wording.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import { newestBackupIn } from '../../../../providers/projects/schedule/standby/newer-data.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import type { BackupsContext } from './context.ts'
 import type { BackupSearch, FoundBackup } from './listing.ts'
+import { presentGenerationsOf } from './newer-data.ts'
 import type { BackupRestoreOrder } from './operations.ts'
 
 /**
@@ -82,11 +84,13 @@ export function chosenBackup(
     throw refused(
       `each of ${hosts.join(', ')} has its own data and backups; choose one of these hosts with --on, or a backup with --backup. ${list}`,
     )
-  const chosen = found.findLast((each) =>
-    id === undefined
-      ? isWanted(each) && each.atMs <= atMs && each.copy === (copy ?? each.copy)
-      : each.id === id,
+  const fitting = found.filter(
+    (each) => isWanted(each) && each.atMs <= atMs && each.copy === (copy ?? each.copy),
   )
+  const chosen =
+    id === undefined
+      ? newestBackupIn(fitting, presentGenerationsOf(name, store.projects.values.values()))
+      : found.findLast((each) => each.id === id)
   if (chosen !== undefined) return chosen
   if (found.length === 0 && problems.length > 0)
     throw refused(

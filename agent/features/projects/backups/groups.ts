@@ -4,11 +4,13 @@ import { isDeepStrictEqual } from 'node:util'
 import type { BackupManifest, SavedGroup } from '../../../../providers/projects/backups/manifest.ts'
 import { savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import { comparable } from '../../../../providers/projects/model/by-host.ts'
+import type { Generation } from '../../../../providers/projects/model/generation.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { PROJECT_NAME } from '../../../../providers/projects/model/project.ts'
 import { without } from '../../../../providers/projects/model/record.ts'
 import type { GroupShape, SplitShape } from '../../../../providers/projects/model/split.ts'
 import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import { newestBackupIn } from '../../../../providers/projects/schedule/standby/newer-data.ts'
 import type { BackupsContext } from './context.ts'
 import type { BackupSearch, FoundBackup } from './listing.ts'
 import type { BackupRestoreOrder } from './operations.ts'
@@ -29,6 +31,8 @@ interface GroupSearch {
   readonly order: BackupRestoreOrder
   readonly search: BackupSearch
   readonly spared: readonly string[]
+  /** The generations of the data that are in use. */
+  readonly present: readonly Generation[]
   readonly read: (found: FoundBackup) => Promise<BackupManifest>
 }
 
@@ -82,18 +86,17 @@ export async function sourcesOfGroups(
 async function ownSource(
   { name, version }: SavedGroup,
   chosen: Pick<RestoreSource, 'found'>,
-  { order, search, read }: GroupSearch,
+  { order, search, read, present }: GroupSearch,
 ): Promise<Omit<RestoreSource, 'name'>> {
   const { backup: ids, atMs = Number.POSITIVE_INFINITY } = order
   const own = search.found.filter(({ group = version.shape.split?.project }) => group === name)
-  const distance = (each: FoundBackup): number =>
-    ids === undefined ? 0 : Math.abs(each.atMs - chosen.found.atMs)
+  const fitting = own.filter((each) => each.version === version.number && each.atMs <= atMs)
+  const distance = (each: FoundBackup): number => Math.abs(each.atMs - chosen.found.atMs)
   const found =
     own.findLast(({ id }) => ids?.split(',').includes(id)) ??
-    own
-      .filter((each) => each.version === version.number && each.atMs <= atMs)
-      .sort((a, b) => distance(b) - distance(a))
-      .at(-1)
+    (ids === undefined
+      ? newestBackupIn(fitting, present)
+      : fitting.sort((a, b) => distance(b) - distance(a)).at(-1))
   const manifest = found && (await read(found))
   const general = (each: typeof version) => ({ ...each, shape: comparable(each.shape) })
   // Numbers begin again after a removal, so they alone do not identify a version.

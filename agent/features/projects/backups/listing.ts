@@ -88,6 +88,7 @@ export function listingOf({ found, problems }: BackupSearch): BackupListing {
       method,
       copy,
       ...(group && { group }),
+      ...(same[0]?.generation && { generation: same[0].generation }),
       bytes,
       places: same.map(({ address, snapshot }) => ({ address, snapshot })),
     }

@@ -17,7 +17,6 @@ import type { Version } from '../../../../providers/projects/model/version.ts'
 import { withAddress } from '../../../../providers/projects/model/wording.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { unguardedIn } from '../../../../providers/projects/schedule/present-middlewares.ts'
-import { standbyWithCopy } from '../../../../providers/projects/schedule/standby/choosing.ts'
 import { separationLine } from '../account/separation.ts'
 import type { RestoreSource } from './groups.ts'
 import type { BackupListing } from './operations.ts'
@@ -72,7 +71,6 @@ function notesOfRecord(
   const isInPlace = kind === undefined && shape.isolation === undefined
   const saved = manifest.items.filter(({ isExcluded }) => !isExcluded)
   const present = old === null ? undefined : versionOf(old, old.current)
-  const standby = standbyWithCopy(project, cluster)
   const notes = [
     old !== null &&
       modeOf(old).hasLocalData &&
@@ -82,9 +80,6 @@ function notesOfRecord(
     ...problems.map((problem) => `A newer backup may be out of reach: ${withAddress(problem)}.`),
     backup.isSourceWrittenOff &&
       `${from} is away. Make sure that it does not run ${name}, since its writes would be left behind.`,
-    backup.isSourceWrittenOff &&
-      standby !== null &&
-      `${standby} has a copy that is probably newer: \`constellation projects takeover ${name}\` continues with that.`,
     ...[...(from === to ? [] : sharersOn(project, from, cluster.projects))].map(([key, others]) =>
       separationLine(key, from, others),
     ),

@@ -38,6 +38,7 @@ import type { BackupsContext } from './context.ts'
 import { versionsToKeep } from './current-version.ts'
 import { type RestoreSource, sourcesOfGroups, sparedGroups } from './groups.ts'
 import { type FoundBackup, listingOf, searchBackups } from './listing.ts'
+import { newerDataNotes, presentGenerationsOf } from './newer-data.ts'
 import type { BackupRestoreOrder, BegunRestore, ListedBackup } from './operations.ts'
 import { storingPolicy } from './policy-edits.ts'
 import { resticGapOf, resticHostsOf } from './restic-hosts.ts'
@@ -70,9 +71,10 @@ export async function restoreBackup(
   // One of several copies is restored alone, since it keeps the current version.
   const isOneCopy = owner !== undefined && projectOf(owner) === name && modeOf(owner).hasDataPerCopy
   const spared = sparedGroups(context, name, order)
+  const present = presentGenerationsOf(name, store.projects.values.values())
   const sources = isOneCopy
     ? [chosen]
-    : await sourcesOfGroups(chosen, { project: newName, order, search: candidates, spared, read })
+    : await sourcesOfGroups(chosen, { project: newName, order, search: candidates, spared, read, present })
   const kept = isOneCopy ? null : await versionsToKeep(context, newName, sources, spared)
   const poolHosts = await Promise.all(
     sources.map((each) => (order.as === undefined ? poolHostsFor(context, each, signal) : [])),
@@ -196,6 +198,12 @@ export async function restoreBackup(
               : [],
           ),
         ),
+        ...sources.flatMap((source) => {
+          const record = isolation ? undefined : cluster.projects.find((each) => each.name === source.name)
+          return source.isOfOtherGroup
+            ? []
+            : newerDataNotes(name, source.found, candidates.found, { record, cluster })
+        }),
         ...(order.backup === undefined ? passedOverNotes(search, found, order.atMs, cluster.nowMs) : []),
       ],
     }
@@ -293,6 +301,7 @@ function backupOf(
     ...{ id, atMs, snapshot, bytes, copy, repository },
     target: { ...target, address },
     hasExclusions: manifest.excludes.length > 0,
+    ...(found.generation && { generation: found.generation }),
     ...(isOfOtherGroup && { isOfOtherGroup }),
     ...(copyNumber && { copyNumber }),
   }

@@ -9,11 +9,11 @@ import { withCopy } from '../../../../providers/projects/schedule/placing.ts'
 import type { NoteKind } from '../../../../providers/projects/spec/note-kinds.ts'
 import { printable } from '../../../../providers/projects/spec/remark.ts'
 import { abridged } from '../../../../runtime/text.ts'
-import type { DeployPlan, Refusal } from '../api/deploy/answers.ts'
 import { quotedPlace } from '../api/detail.ts'
 import { joinsLater, mayCreate } from './every-host/plan.ts'
 import type { DeployInquiry } from './inquiry.ts'
 import type { PlanRemarks } from './notes.ts'
+import { refilledRemarks } from './refilled.ts'
 
 const NAMED_MAX = 5
 const listed = (items: readonly string[]): string => abridged(items, NAMED_MAX)
@@ -70,12 +70,13 @@ export function withNewFolders(project: Project, inquiry: DeployInquiry, hosts: 
 
 /** What the hosts have, held against the record after the deploy and the hosts of its copies. */
 export function surveyRemarks(
-  { name, survey, analysis, standby }: DeployInquiry,
+  inquiry: DeployInquiry,
   project: Project,
   hosts: readonly string[],
   cluster: Cluster,
 ): PlanRemarks {
-  const [refusals, notes]: [Refusal[], DeployPlan['notes']] = [[], []]
+  const { name, survey, analysis, standby } = inquiry
+  const { refusals, notes } = refilledRemarks(inquiry, project)
   if (survey === null) return { refusals, notes }
   const refuse = (message: string, remedy: string) => refusals.push({ where: null, message, remedy })
   const note = (message: string, kind: NoteKind = 'found-data') => notes.push({ where: null, message, kind })

@@ -41,6 +41,8 @@ export interface DeployInquiry {
   readonly volumes: ReadonlyMap<string, readonly string[]>
   /** Null if the record says where the data are, or nothing is to be found. */
   readonly survey: DataSurvey | null
+  /** Of a project that runs: the names that have data again on the hosts that it has left. */
+  readonly refilled?: DataSurvey['refilled']
   /** Null if the files have neither an external network nor one with `ipam`. */
   readonly networks: NetworkSurvey | null
   readonly standby: StandbyInquiry

@@ -40,6 +40,7 @@ import { type DeployInquiry, storedBundle } from './inquiry.ts'
 import { memoryNotes } from './memory-notes.ts'
 import { notesOf, type PlanRemarks } from './notes.ts'
 import type { WriteDecision } from './records.ts'
+import { unchosenRefusal } from './refilled.ts'
 import { roomRefusal } from './sealed.ts'
 import { serviceEffects } from './service-effects.ts'
 import { settingChanges } from './settings/changes.ts'
@@ -133,6 +134,8 @@ function changeOf(
     return refusal(`this release cannot read the record of "${name}"`, 'upgrade this node')
   if (old === null && cluster.projects.length >= PROJECTS_MAX)
     return refusal(`the cluster holds at most ${PROJECTS_MAX} projects`, 'remove one first')
+  const unchosen = unchosenRefusal(inquiry)
+  if (unchosen !== null) return { refusals: [unchosen] }
   const secrets = Object.fromEntries(
     shape.secrets.map((each) => [each, cluster.secrets.get(each)?.revision ?? '']),
   )

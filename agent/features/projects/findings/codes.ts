@@ -195,6 +195,14 @@ export const PROJECT_CODES = {
       'The holder of a project with `--confirm-writes` acknowledges no writes. Its standby does not confirm them, and it needs a quorum to go on alone. Reads are answered as long as the project runs.',
     remedy: 'Bring back the standby and the voters that `constellation status` names.',
   },
+  'project-data-diverged': {
+    check: 'projects',
+    severity: 'fail',
+    meaning:
+      'Another host has writes that the holder of a project lacks, for example because the holder was set back to a snapshot of its virtual machine. The project stops, and no copies are sent, until you choose.',
+    remedy:
+      "`sudo constellation projects takeover NAME` goes on with the other host's data. The finding also has the command for those of the holder. Either keeps the other data as unsent writes.",
+  },
   'project-unsent-writes': {
     check: 'projects',
     severity: 'warn',

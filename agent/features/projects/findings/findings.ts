@@ -48,7 +48,7 @@ export function setUpFindings(host: Host, store: ProjectStore, clusterOf: () => 
       return cluster.projects.flatMap((project) => {
         const source =
           project.follows && host.views.sources?.records.sources.values.get(project.follows.source)
-        return projectFindingsModule().projectFindings(project, cluster, source?.revisions.at(-1))
+        return projectFindingsModule().projectFindings(project, cluster, source?.revisions.at(-1), store)
       })
     },
     summaries: () => {

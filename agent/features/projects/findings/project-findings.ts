@@ -1,12 +1,14 @@
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { isVerification } from '../../../../providers/projects/model/record.ts'
-import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
+import { type Cluster, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import { summaryOf } from '../../../../providers/projects/schedule/summary.ts'
 import { whyUnreadable } from '../../../../providers/projects/schedule/unreadable.ts'
 import { adviceForFile } from '../../../../providers/projects/spec/settings/advice.ts'
 import type { Revision } from '../../../../providers/sources/source.ts'
 import type { Finding } from '../../../findings/finding.ts'
+import { lastBackupsOf } from '../forecast/facts.ts'
 import { failedVersion, stuckMove, stuckRemoval, stuckRollout } from './rules/changes.ts'
 import { awayHosts, missingCopies, troubledCopies } from './rules/copies.ts'
 import type { ProjectFacts } from './rules/facts.ts'
@@ -16,18 +18,29 @@ import { outdatedValues } from './rules/host-values.ts'
 import { mixedVisitors } from './rules/routes.ts'
 import { lackedData, separatedData } from './rules/sharing.ts'
 import { sickHolder } from './rules/sickness.ts'
-import { standbyInSameZone, troubledPools, waitingTakeover } from './rules/standby.ts'
+import { divergedData, standbyInSameZone, troubledPools, waitingTakeover } from './rules/standby.ts'
 import { missingFiles } from './rules/unreadable.ts'
 import { withGroupAddress, withNames } from './rules/with-names.ts'
 import { unprotectedWrites } from './rules/writes.ts'
 
+type BackupStore = Parameters<typeof lastBackupsOf>[0]
 type Rule = (facts: ProjectFacts) => readonly Finding[]
 
 /** What is wrong with one project. What a user has asked for is no finding. @param revision the current one of the source that it follows */
-export function projectFindings(project: Project, cluster: Cluster, revision?: Revision): readonly Finding[] {
+export function projectFindings(
+  project: Project,
+  cluster: Cluster,
+  revision?: Revision,
+  store?: BackupStore,
+): readonly Finding[] {
   // The result of the verification tells what was wrong.
   if (isVerification(project)) return []
-  const facts = { project, summary: summaryOf(project, cluster), cluster }
+  const holder = dataHolderOf(project)
+  const backups =
+    store && isPooled(project) && isLost(cluster, holder)
+      ? lastBackupsOf(store, cluster, project, holder)
+      : []
+  const facts = { project, summary: summaryOf(project, cluster), cluster, backups }
   const behind = undeployedRevision(project, revision)
   // Both would tell of the same failure, but only that of the version says that nothing runs.
   const isTold =
@@ -39,7 +52,10 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
   // Without the files every copy has the same trouble, which one finding tells.
   const hasFiles = whyUnreadable(project, project.current, cluster) === null
   const dependency = shouldRun && hasFiles ? failingDependency(facts) : []
-  const isSymptom = ({ code }: Finding): boolean => dependency.length > 0 && code === 'project-copy-sick'
+  const diverged = divergedData(facts)
+  const isSymptom = ({ code }: Finding): boolean =>
+    (dependency.length > 0 && code === 'project-copy-sick') ||
+    (diverged.length > 0 && code === 'project-no-data')
   const ofGroup = (...rules: readonly Rule[]): readonly Finding[] =>
     rules.flatMap((rule) => rule(facts)).map((each) => withGroupAddress(each, project))
   // Files, versions and rollouts are the same in all groups, so only the main one tells of them.
@@ -50,6 +66,7 @@ export function projectFindings(project: Project, cluster: Cluster, revision?: R
       ? ofGroup(sickHolder, awayHosts, missingCopies, waitingTakeover, unprotectedWrites, standbyInSameZone)
       : []),
     ...dependency,
+    ...diverged,
     ...(shouldRun && hasFiles ? ofGroup(troubledCopies).filter((each) => !isSymptom(each)) : []),
     ...(isWanted && !isTold ? ofProject(failedVersion) : []),
     ...behind,

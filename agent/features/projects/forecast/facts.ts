@@ -56,6 +56,8 @@ export function lastBackupsOf(
       if (lastOk === null) return []
       // A path without a host may be mounted from elsewhere, but nothing shows that, so it counts as a disk of the host that wrote to it.
       return {
+        id: lastOk.facts?.backupId ?? '',
+        generation: lastOk.facts?.generation,
         atMs: lastOk.startedMs,
         node: address.startsWith('/') ? lastOk.node : parseTarget(address).node,
       }

@@ -10,7 +10,7 @@ import {
 import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import type { ProjectDetail } from '../api/answers.ts'
-import type { GroupRescue, TakeoverPlan } from '../api/standby-answers.ts'
+import type { GroupRescue, TakeoverComparison, TakeoverPlan } from '../api/standby-answers.ts'
 import { CHANGE_TIMEOUT_MS, call, pathOf, refusalOf } from '../cli/calls.ts'
 import { type AskingOptions, warnAndConfirm } from '../cli/changes.ts'
 import { groupIn, resolveGroup } from '../cli/groups.ts'
@@ -44,6 +44,10 @@ export async function takeOverInPair(
   if (needsQuorum || groups.some(needsCommand))
     await warnAndConfirm(io, address, options, [
       ...riskLines(first, await call<ProjectDetail>(api, pathOf(name))),
+      ...(await comparisonLines(
+        api,
+        groups.flatMap((each) => (each.step === 'takeover' ? each.name : [])),
+      )),
       ...(needsQuorum ? [clusterRiskLine(other)] : []),
       `Make sure that ${other} is off. If it is only cut off, ${address} may run twice until the hosts meet again.`,
     ])
@@ -83,6 +87,17 @@ export async function planOf(
     each.name === only ? 'named' : 'rest',
   )
   return { ...plan, groups: named, others: [...rest, ...plan.others] }
+}
+
+/** Names the restores and backups that the copies of these groups of one project lack. An agent before 0.9.0 names none. */
+export async function comparisonLines(api: ApiClient, groups: readonly string[]): Promise<readonly string[]> {
+  if (groups[0] === undefined) return []
+  const path = `${pathOf(groups[0], 'takeover-plan')}?compare=true`
+  const response = await api.send(path, { method: 'POST', timeoutMs: CHANGE_TIMEOUT_MS })
+  const { comparison = [] } = (response.status === 200 ? api.parse(response.body) : {}) as {
+    comparison?: TakeoverComparison
+  }
+  return [...new Set(comparison.flatMap(({ name, lines }) => (groups.includes(name) ? lines : [])))]
 }
 
 function needsCommand({ step }: GroupRescue): boolean {

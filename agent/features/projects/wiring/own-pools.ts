@@ -60,6 +60,7 @@ export function startOwnPools(
   const standbys: Standbys = new Standbys(own, {
     ...{ store, connect },
     epochOn: (name, project, signal) => others.epochOn(project, name, signal),
+    statusOn: (name, project, signal) => others.statusOf(project, name, signal),
     hurry: (name, project, signal) => others.statusOf(project, name, signal, true),
     isAlive: (name) =>
       host.membership.members().some((member) => member.name === name && member.status === 'alive'),
@@ -106,6 +107,8 @@ export function startOwnPools(
           return standbys.keepers.get(question.project)?.report?.newestEpoch
         case 'age':
           return standbys.copyAgeMs(question.project, signal)
+        case 'copy':
+          return standbys.copyName(question.project, signal)
         case 'delete':
         case 'may-delete':
           return standbys.deleteSnapshot(

@@ -17,7 +17,11 @@ export type PoolQuestion =
   | { readonly kind: 'support' }
   | ({ readonly kind: 'sight' } & SightingQuestion)
   | { readonly kind: 'measure'; readonly project: string; readonly places: readonly DataPlace[] }
-  | { readonly kind: 'status' | 'epoch' | 'age'; readonly project: string; readonly isUrgent?: boolean }
+  | {
+      readonly kind: 'status' | 'epoch' | 'age' | 'copy'
+      readonly project: string
+      readonly isUrgent?: boolean
+    }
   | { readonly kind: 'delete' | 'may-delete'; readonly project: string; readonly snapshot: string }
 
 /** Whether the hosts could have a pool for some data. */
@@ -103,6 +107,14 @@ export class ClusterPools {
   /** Has a host read the age of its copy from its disk, in milliseconds; null if it has no copy. @throws ProjectError */
   copyAgeOn(project: string, node: string, signal: AbortSignal): Promise<number | null> {
     return this.#ask(node, { kind: 'age', project }, SLOW_MS, signal)
+  }
+
+  /** Returns the name of the snapshot from which a host would take over; undefined if it has none, or does not tell. */
+  async copyOn(project: string, node: string, signal: AbortSignal): Promise<string | undefined> {
+    return (
+      (await this.#ask<string | null>(node, { kind: 'copy', project }, SLOW_MS, signal).catch(() => null)) ??
+      undefined
+    )
   }
 
   /** Deletes a snapshot on one host. @throws ProjectError if the host is away, or needs that snapshot for the next copy */

@@ -78,8 +78,13 @@ export async function openPool(pool: ProjectPool, opening: PoolOpening): Promise
       return shape === undefined ? places : withVolumeNames({ pool, project, shape }, places, signal)
     })
   } catch (error) {
-    throw error instanceof PoolError && error.code === 'POOL_AWAY' ? new NotYet(error.message) : error
+    return awaitPool(error)
   }
+}
+
+/** Throws an error again, as NotYet if the pool only cannot be reached yet. */
+export function awaitPool(error: unknown): never {
+  throw error instanceof PoolError && error.code === 'POOL_AWAY' ? new NotYet(error.message) : error
 }
 
 function lacksDeploySnapshot(

@@ -14,6 +14,8 @@ import { backoffMs } from '../../../../runtime/backoff.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
+import { type Divergence, divergenceIn, hasKeptCopy } from '../../model/divergence.ts'
+import { generationOfSnapshot, lacksWrites } from '../../model/generation.ts'
 import { replacesData } from '../../model/operation.ts'
 import {
   dataHolderOf,
@@ -25,11 +27,13 @@ import {
 } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { isRemoved, versionOf } from '../../model/record.ts'
+import { type PoolSnapshot, snapshotsIn } from '../../model/snapshots.ts'
 import { LAG_MS, type PoolReport, ROUND_MS } from '../../model/standby.ts'
 import { showPool } from '../names/pool-names.ts'
 import { showsNamesAtStart } from '../names/timing.ts'
 import { Cycles } from './cycles.ts'
 import type { HolderSockets } from './holder-sockets.ts'
+import { chosenCopyIn, heldGeneration, keepCopy, newestCopyIn, unknownCopyIn } from './newer-data.ts'
 import type { ProjectPool } from './project-pool.ts'
 import { prunableIn, prunableInMove } from './pruning.ts'
 import { PoolReceiver } from './receiver.ts'
@@ -39,6 +43,10 @@ interface PoolKeeperCollaborators {
   readonly sockets: HolderSockets
   /** Tells whether the project's standby has reported a current copy. */
   readonly hasCurrentStandby: (project: PooledProject) => boolean
+  /** Returns what a host says about its pool; null if it does not tell. */
+  readonly statusOn: (node: string, project: string, signal: AbortSignal) => Promise<PoolStatus | null>
+  /** Returns the stored report of the project's standby; undefined until a leader has confirmed the records. */
+  readonly standbyReportOf: (project: Project) => PoolReport | undefined
   /** `report` may have changed. */
   readonly onChange: () => void
 }
@@ -75,6 +83,8 @@ export class PoolKeeper {
   #problem: { readonly text: string; readonly atMs: number } | null = null
   #shown = { state: '', retries: 0, untilMs: 0 }
   #historyAtMs = Number.NEGATIVE_INFINITY
+  /** The host that has shown this holder a copy which it has never made. */
+  #ahead: { readonly node: string; readonly epoch: number } | null = null
 
   constructor(pool: ProjectPool, project: Project, collaborators: PoolKeeperCollaborators) {
     this.pool = pool
@@ -116,6 +126,32 @@ export class PoolKeeper {
     return this.#project
   }
 
+  /** On the holder: returns the newest of a host's snapshots if this host has never made it, and notes that. */
+  compareWith(node: string, snapshots: readonly PoolSnapshot[]): PoolSnapshot | undefined {
+    const project = this.#project
+    const unknown =
+      isPooled(project) && this.#isHolder ? unknownCopyIn(this.pool, project, snapshots) : undefined
+    if (unknown?.epoch === epochOf(project) && this.#ahead?.epoch !== unknown.epoch) {
+      this.#ahead = { node, epoch: unknown.epoch }
+      this.pool.host.log.warn(
+        { project: project.name, snapshot: unknown.name },
+        `${node} has writes that this host lacks`,
+      )
+      this.#loop.wake()
+    }
+    return unknown
+  }
+
+  /** On the holder: the host that has writes which this one lacks, as far as that is known; otherwise null. */
+  get divergence(): Divergence | null {
+    const { pool, project } = this
+    const [epoch, held] = [epochOf(project), pool.snapshots.at(-1)?.name ?? null]
+    if (!this.#isHolder || !pool.live.includes(epoch) || pool.newestEpoch > epoch) return null
+    const reported = divergenceIn(project, [this.#with.standbyReportOf(project) ?? []].flat())?.node
+    const node = reported ?? (this.#ahead?.epoch === epoch ? this.#ahead.node : undefined)
+    return node === undefined ? null : { node, held }
+  }
+
   /** Accepts a newer record, once a leader has confirmed the records. If this host has another part in it, a transfer in progress is aborted. */
   take(project: Project): void {
     const partIn = (each: Project): string =>
@@ -147,6 +183,8 @@ export class PoolKeeper {
     const problem = this.#problem?.text ?? null
     if (!pool.exists && problem === null) return pool.exists === null ? undefined : null
     const isCurrent = (this.certainAgeMs ?? Number.POSITIVE_INFINITY) < LAG_MS
+    const { divergence } = this
+    const copy = isCurrent || this.#isHolder ? undefined : pool.bestCopy(project)?.name
     return {
       project: project.name,
       node: pool.host.node,
@@ -158,26 +196,33 @@ export class PoolKeeper {
       problem,
       unsent: pool.unsent,
       isTight: (pool.space?.pressure ?? 'none') !== 'none',
+      ...(copy && { copy }),
+      ...(divergence && {
+        lack: { node: divergence.node, epoch: epochOf(project), snapshot: divergence.held },
+      }),
     }
   }
 
   get status(): PoolStatus | null {
     const { exists, files, snapshots, space, pauseMs, host } = this.pool
-    const copiedAtMs = this.#copiedAtMs
+    const [{ project }, copiedAtMs] = [this, this.#copiedAtMs]
     const ageMs = this.certainAgeMs ?? (copiedAtMs === null ? null : host.now().wallMs - copiedAtMs)
     if (!exists) return null
     return {
       ...{ path: files.path, snapshots, space },
       ageMs: ageMs === null ? null : Math.max(0, Math.round(ageMs)),
       ...(this.#isHolder && { cycles: this.cycles.totals }),
+      ...(this.#isHolder &&
+        isPooled(project) && { generation: heldGeneration(this.pool, project, epochOf(project)) }),
       receivedBytes: this.receiver.receivedBytes,
       pauseMs: this.#isHolder ? pauseMs : null,
     }
   }
 
-  /** The age of this host's copy of the current epoch; null unless it was confirmed since the host has booted. */
+  /** The age of this host's copy of the current epoch; null unless it was confirmed since the host has booted, and if the holder lacks it. */
   get certainAgeMs(): number | null {
-    const { sync } = this.pool
+    const { sync, unsent } = this.pool
+    if (hasKeptCopy(unsent, epochOf(this.#project))) return null
     return this.pool.find(sync.confirmed?.snapshot) ? sync.certainAgeMs(epochOf(this.#project)) : null
   }
 
@@ -251,13 +296,29 @@ export class PoolKeeper {
     const { pool, project } = this
     if (!isPooled(project) || isRemoved(project) || pool.newestEpoch > epochOf(project)) return
     if (!this.#isResting) await this.#makeRoom(project, signal)
+    // A full pool may refuse this. The facts then stay in memory until a later round.
+    await pool.lineage
+      .save(signal)
+      .catch((err) => pool.host.log.debug({ err }, 'the lineage of a pool is not stored yet'))
     if (this.#isHolder) return this.#hold(project, signal)
     await pool.retire(project, signal)
     const isNeeded =
       replicasOf(project).includes(pool.host.node) ||
       pool.unsent.length + pool.trashed.length > 0 ||
       this.#project.move !== null
-    if (!isNeeded && this.#with.hasCurrentStandby(project)) await pool.delete(signal)
+    if (!isNeeded && this.#with.hasCurrentStandby(project)) await this.#leave(project, signal)
+  }
+
+  /** Deletes the pool of a former standby, unless its holder was set back while this host was away. */
+  async #leave(project: PooledProject, signal: AbortSignal): Promise<void> {
+    const { pool } = this
+    const held = await this.#with.statusOn(dataHolderOf(project), project.name, signal)
+    const copy = newestCopyIn(pool.snapshots)
+    if (held === null) return
+    const isUnknown =
+      copy?.epoch === epochOf(project) &&
+      lacksWrites(held.generation ?? null, generationOfSnapshot(project, copy.name))
+    await (isUnknown ? keepCopy(pool, copy, signal) : pool.delete(signal))
   }
 
   /** The rounds find no change, and the pool had room a short while ago. */
@@ -290,7 +351,13 @@ export class PoolKeeper {
   async #hold(project: PooledProject, signal: AbortSignal): Promise<void> {
     const { pool } = this
     await pool.activate(project, signal)
+    if (project.move === null) await pool.deleteSnapshots(chosenCopyIn(pool, project), signal)
     if (!showsNamesAtStart(project)) await this.#showNames(project, signal)
+    const report = this.#with.standbyReportOf(project)
+    if (report?.copy !== undefined) this.compareWith(report.node, snapshotsIn([report.copy]))
+    // The command that goes on with these data names a snapshot, which must have their last writes.
+    if (this.divergence !== null && project.move === null)
+      await pool.present(project, epochOf(project), signal, 'regular')
     const { uptimeMs, wallMs } = pool.host.now()
     const isDue =
       Math.min(uptimeMs - this.#historyAtMs, Math.abs(wallMs - (pool.snapshots.at(-1)?.atMs ?? 0))) >=

@@ -19,6 +19,8 @@ import { hidePool } from '../names/hiding.ts'
 import { noData } from '../presence.ts'
 import { POOL_LABEL } from '../storage.ts'
 import { isTrashedSnapshot, trashPool } from '../trash/pools.ts'
+import { Lineage } from './lineage.ts'
+import { keepLeftBehind } from './newer-data.ts'
 import { type HostMoment, SyncState } from './sync-state.ts'
 
 /** Within this time a round notices what somebody else has done to the pool. */
@@ -41,6 +43,7 @@ export class ProjectPool {
   readonly host: PoolHost
   readonly files: Pool
   readonly sync: SyncState
+  readonly lineage: Lineage
   /** Null until the pool has been looked for. */
   exists: boolean | null = null
   /** The epochs that have a writable subvolume. */
@@ -66,6 +69,7 @@ export class ProjectPool {
     this.name = name
     this.host = host
     this.files = host.pools.get(name)
+    this.lineage = new Lineage(this.files)
     this.sync = new SyncState(join(host.stateDir, `${name}.json`), host)
     void this.#queue.run(() => this.sync.load())
   }
@@ -195,6 +199,7 @@ export class ProjectPool {
       await this.files.deleteLive(epoch, signal)
       await this.#read(signal)
     }
+    await keepLeftBehind(this, project, signal)
   }
 
   /** Returns the name of a snapshot that is equal to the data of an epoch now. It creates one only if the data have changed. */
@@ -234,6 +239,9 @@ export class ProjectPool {
   /** Deletes snapshots for good, which only the thinning of the history may do. */
   async deleteSnapshots(names: readonly string[], signal: AbortSignal): Promise<void> {
     if (names.length === 0) return
+    const newest = this.snapshots.at(-1)
+    if (newest !== undefined && names.includes(newest.name) && this.live.includes(newest.epoch))
+      this.lineage.noteDeleted(newest)
     await this.files.deleteSnapshots(names, signal)
     await this.#read(signal)
   }
@@ -294,10 +302,8 @@ export class ProjectPool {
     signal: AbortSignal,
   ): Promise<string | null> {
     const { epoch, kind, unlessSameAs, version = writingVersionOf(project) } = order
-    const atMs = Math.max(
-      Math.floor(this.host.now().wallMs),
-      (this.snapshots.findLast((each) => each.epoch === epoch)?.atMs ?? 0) + 1,
-    )
+    const after = this.lineage.positionOf(epoch, this.snapshots)
+    const atMs = Math.max(Math.floor(this.host.now().wallMs), (after ?? 0) + 1)
     const name = snapshotName({ epoch, atMs, version, kind })
     this.#snapshotting = new AbortController()
     const pauseMs = await this.files.snapshot(
@@ -313,6 +319,7 @@ export class ProjectPool {
     )
     if (pauseMs === null) return null
     this.pauseMs = pauseMs
+    if (epoch > 0 && kind !== 'unsent') this.lineage.noteMade({ epoch, atMs }, after)
     this.noteSnapshot(name)
     return name
   }
@@ -322,6 +329,8 @@ export class ProjectPool {
     const unlessMissing = (error: unknown) =>
       error instanceof PoolError && error.code === 'POOL_MISSING' ? null : Promise.reject(error)
     const contents = isListed ? await this.files.contents(signal).catch(unlessMissing) : null
+    if (contents === null) this.lineage.forget()
+    else await this.lineage.load(signal)
     this.exists = contents !== null
     this.live = contents?.live ?? []
     this.snapshots = snapshotsIn(contents?.snapshots ?? [])

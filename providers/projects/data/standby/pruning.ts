@@ -12,6 +12,10 @@ export function neededIn(pool: ProjectPool, project: PooledProject): ReadonlySet
     return new Set([
       pool.bestCopy(project)?.name,
       sync.confirmed?.snapshot,
+      // Until a user has chosen, this is what keeps the holder's copies away.
+      ...pool.snapshots.flatMap((each) =>
+        each.kind === 'unsent' && each.epoch === epoch?.number ? each.name : [],
+      ),
       space?.pressure === 'full' ? null : pool.backedUp,
       ...(sync.confirmed?.epoch === epoch?.number ? [] : origin),
     ])

@@ -3,11 +3,13 @@ import { Garbage } from '../../../../runtime/garbage.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { PoolError } from '../../../pools/errors.ts'
+import { hasKeptCopy } from '../../model/divergence.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { dataHolderOf, epochOf, type PooledProject } from '../../model/pooled.ts'
-import { historyIn, snapshotsIn } from '../../model/snapshots.ts'
+import { historyIn, type PoolSnapshot, snapshotsIn } from '../../model/snapshots.ts'
 import type { Wire } from '../move/wire.ts'
 import type { HolderSockets } from './holder-sockets.ts'
+import { keepCopy, newestCopyIn } from './newer-data.ts'
 import type { ProjectPool } from './project-pool.ts'
 import {
   isBadIncrement,
@@ -117,18 +119,29 @@ export class PoolReceiver {
     const epoch = epochOf(project)
     if (wishes.isFinal) pool.doubtContents()
     await pool.inRound(signal, async () => {
-      if (pool.newestEpoch > epoch)
-        throw new ProjectError('PRJ_REFUSED', `${node} has newer data than the holder`)
+      if (pool.newestEpoch > epoch || hasKeptCopy(pool.unsent, epoch)) throw newerThanHolder(node)
       await pool.retire(project, signal)
     })
-    const has = pool.snapshots.map(({ name }) => name)
-    const request = { project: project.name, pool: pool.name, epoch, has, hasReceipt: true, ...wishes }
+    const [has, own] = [pool.snapshots.map(({ name }) => name), newestCopyIn(pool.snapshots)]
+    const request = {
+      project: project.name,
+      pool: pool.name,
+      epoch,
+      has,
+      hasReceipt: true,
+      keepsCopy: true,
+      ...wishes,
+    }
     const { bootId, uptimeMs, wallMs } = now()
     return this.#sockets.ask(dataHolderOf(project), request, signal, async (offer, wire) => {
       const { name, labelled, waitedMs = 0 } = offer
       this.#openRequest = null
       this.#labelled = labelled
       this.#canWait = offer.waitedMs !== undefined
+      if (own !== undefined && isUnknownTo(offer, own, request)) {
+        await pool.inRound(signal, () => keepCopy(pool, own, signal))
+        if (own.epoch === epoch) throw newerThanHolder(node)
+      }
       if (!has.includes(name)) await this.#receive(project, offer, wire, signal)
       // The holder has looked at its data after this moment, so an age that is counted from here is never too small.
       const moment = { bootId, uptimeMs: uptimeMs + waitedMs, wallMs: wallMs + waitedMs }
@@ -176,4 +189,18 @@ export class PoolReceiver {
     const end = frame.value as SnapshotEnd
     if (end !== null) throw new PoolError('POOL_BAD_INCREMENT', end.badIncrement)
   }
+}
+
+function newerThanHolder(node: string): ProjectError {
+  return new ProjectError('PRJ_REFUSED', `${node} has newer data than the holder`)
+}
+
+/** Tells whether a holder has never made a replica's newest copy. One before 0.9.0 shows that by building its offer on another snapshot. */
+function isUnknownTo(
+  { name, parent, lacks }: SnapshotOffer,
+  own: PoolSnapshot,
+  { epoch, isFull }: SnapshotRequest,
+): boolean {
+  if (lacks !== undefined) return lacks === own.name
+  return own.epoch === epoch && !isFull && name !== own.name && parent !== own.name
 }

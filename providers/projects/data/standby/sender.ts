@@ -5,6 +5,7 @@ import type { RoundKind } from '../../../pools/pool.ts'
 import { ProjectError } from '../../model/errors.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
+import { type PoolSnapshot, snapshotsIn } from '../../model/snapshots.ts'
 import { ROUND_MS } from '../../model/standby.ts'
 import { TRASH_HINT } from '../../model/trash.ts'
 import { requirePoolUnused } from '../account/users.ts'
@@ -32,6 +33,8 @@ export interface SnapshotRequest {
   readonly isFull?: boolean
   /** The replica will send a `SnapshotReceipt`. Releases before 0.8.0 do not. */
   readonly hasReceipt?: boolean
+  /** The replica reads `SnapshotOffer.lacks`. Releases before 0.9.0 do not. */
+  readonly keepsCopy?: boolean
   /** The holder offers a snapshot as soon as somebody waits for one, and answers null after this time. */
   readonly waitMs?: number
 }
@@ -47,6 +50,11 @@ export interface SnapshotOffer {
   readonly labelled: readonly string[]
   /** For how long the request was open before the holder looked at its data. Releases before 0.8.0 lack it, and read no receipt. */
   readonly waitedMs?: number
+  /**
+   * The replica's newest snapshot, if the holder has never made it; otherwise null. If that is of the current epoch, no stream follows.
+   * Releases before 0.9.0 lack it.
+   */
+  readonly lacks?: string | null
 }
 
 /** Says that the offered snapshot is on the replica's disk. */
@@ -60,6 +68,7 @@ interface Holder {
   readonly pool: ProjectPool
   readonly project: Project
   readonly cycles: Cycles
+  compareWith(replica: string, snapshots: readonly PoolSnapshot[]): PoolSnapshot | undefined
 }
 
 /** What follows the stream: null if it is complete, or why the holder cannot send this increment. */
@@ -91,10 +100,14 @@ export async function sendSnapshot(
   const waitedMs = Math.floor(pool.host.now().uptimeMs - askedAtMs)
   const { cycle, offer } = await pool.inRound(signal, async () => {
     const project = agreedRecord(holder, replica, request)
+    const unknown = holder.compareWith(replica, snapshotsIn(request.has))
+    if (unknown?.epoch === epoch)
+      return { cycle: null, offer: refusalOf(pool, replica, request, unknown.name) }
     const cycle = isStandby && hasReceipt && wants === undefined ? cycles.begin() : null
     const unawaited = request.isFinal ? undefined : 'regular'
     const round = cycle?.isAwaited ? 'awaited' : unawaited
-    return { cycle, offer: await offerOf(pool, project, replica, { ...request, round }, signal) }
+    const offer = await offerOf(pool, project, replica, { ...request, round }, signal)
+    return { cycle, offer: { ...offer, lacks: unknown?.name ?? null } }
   })
   await wire.writeJson(FRAMES.result, { ...offer, waitedMs })
   if (!request.has.includes(offer.name)) {
@@ -107,6 +120,17 @@ export async function sendSnapshot(
   if (!hasReceipt) return
   const { acknowledged } = (await wire.readJson()) as SnapshotReceipt
   if (acknowledged === offer.name) cycle?.acknowledge({ replica, epoch })
+}
+
+/** Returns the offer that tells a replica to keep its copy. @throws ProjectError for one before 0.9.0, which would take that for a confirmation */
+function refusalOf(
+  { host }: ProjectPool,
+  replica: string,
+  { keepsCopy }: SnapshotRequest,
+  name: string,
+): SnapshotOffer {
+  if (keepsCopy) return { name, parent: null, usedBytes: 0, labelled: [], lacks: name }
+  throw new ProjectError('PRJ_REFUSED', `${replica} has newer data than the holder ${host.node}`)
 }
 
 function agreedRecord({ pool, project }: Holder, replica: string, request: SnapshotRequest): PooledProject {

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import { divergenceText } from '../../model/divergence.ts'
 import { NotYet, ProjectError } from '../../model/errors.ts'
 import { modeOf } from '../../model/mode.ts'
 import type { PoolMoveKind } from '../../model/operation.ts'
@@ -15,23 +16,33 @@ import { refusal } from '../move/parts.ts'
 import type { MoveSteps } from '../move/steps.ts'
 import { Wire } from '../move/wire.ts'
 import type { DataLocations } from '../places.ts'
+import { noData } from '../presence.ts'
 import { isListed } from '../removal.ts'
 import { trashSnapshot } from '../trash/pools.ts'
 import type { PoolMoveAttempt } from './attempt.ts'
 import { poolsOf } from './found-pools.ts'
 import { HolderSockets, type HostDialer } from './holder-sockets.ts'
 import { deliver, lastSnapshotOf, type StandbyContact } from './last-writes.ts'
-import { openPool, type PoolOpening, requireStillHolder, type TakeoverWitnesses } from './opening.ts'
+import {
+  awaitPool,
+  openPool,
+  type PoolOpening,
+  requireStillHolder,
+  type TakeoverWitnesses,
+} from './opening.ts'
 import { PoolKeeper } from './pool-keeper.ts'
 import { type PoolHost, ProjectPool } from './project-pool.ts'
 import { neededIn } from './pruning.ts'
 import { type SnapshotRequest, sendSnapshot } from './sender.ts'
 import { ShutdownMarks } from './shutdown-marks.ts'
+import type { PoolStatus } from './status.ts'
 import { POOL_STEPS } from './switch-target.ts'
 
 interface StandbysCollaborators extends TakeoverWitnesses, StandbyContact {
   readonly store: Pick<ProjectStore, 'projects' | 'pools' | 'refresh' | 'onChange'>
   readonly connect: HostDialer
+  /** Returns what a host says about its pool; null if it does not tell. */
+  readonly statusOn: (node: string, project: string, signal: AbortSignal) => Promise<PoolStatus | null>
   /** `reports` may have changed. */
   readonly onChange: () => void
 }
@@ -95,14 +106,14 @@ export class Standbys {
 
   /** Checks the data before a start, and returns their locations. @throws ProjectError, PoolError, DockerError, NotYet */
   async open(opening: PoolOpening): Promise<DataLocations> {
-    await requireStillHolder(opening, this.#with)
+    await this.#requireNewest(opening)
     await this.shutdownMarks.withdraw(opening.project.name, opening.isUnderLease)
     return openPool(this.keeperOf(opening.project).pool, opening).finally(this.#with.onChange)
   }
 
   /** Checks for another project that the user's names lead to the current data of a pool. @throws NotYet */
   async requireShown(project: PooledProject, signal: AbortSignal): Promise<void> {
-    await requireStillHolder({ project, isUnderLease: modeOf(project).isGuarded, signal }, this.#with)
+    await this.#requireNewest({ project, isUnderLease: modeOf(project).isGuarded, signal })
     if (this.keepers.get(project.name)?.shownEpoch !== epochOf(project))
       throw new NotYet(`it mounts data of "${project.name}", whose pool is not mounted yet`)
     await this.shutdownMarks.withdraw(project.name, modeOf(project).isGuarded)
@@ -143,16 +154,20 @@ export class Standbys {
     return isSent
   }
 
-  /**
-   * Returns the age of this host's copy in milliseconds; null if it has none. A standby that boots without a quorum has no keeper, and
-   * gets none here, because a keeper would act on an unconfirmed record.
-   * @throws PoolError, DockerError
-   */
+  /** Tells whether another host is known to have writes that the holder's data on this host lack. */
+  isOutdated(project: PooledProject): boolean {
+    const keeper = this.keepers.get(project.name)
+    return keeper?.divergence != null && epochOf(keeper.project) === epochOf(project)
+  }
+
+  /** Returns the name of the snapshot from which this host would take over; null if it has none. @throws PoolError, DockerError */
+  copyName(name: string, signal: AbortSignal): Promise<string | null> {
+    return this.#readCopy(name, signal, (pool, project) => pool.bestCopy(project)?.name ?? null)
+  }
+
+  /** Returns the age of this host's copy in milliseconds; null if it has none. @throws PoolError, DockerError */
   async copyAgeMs(name: string, signal: AbortSignal): Promise<number | null> {
-    const project = this.#with.store.projects.values.get(name)
-    if (project === undefined || !isPooled(project)) return null
-    const pool = this.keepers.get(name)?.pool ?? new ProjectPool(project.standby.pool, this.#host)
-    const atMs = await pool.alone(signal, () => pool.copiedAtMs(project))
+    const atMs = await this.#readCopy(name, signal, (pool, project) => pool.copiedAtMs(project))
     return atMs === null ? null : Math.max(0, this.#host.now().wallMs - atMs)
   }
 
@@ -239,9 +254,47 @@ export class Standbys {
       ...this.#with,
       sockets: this.#sockets,
       hasCurrentStandby,
+      standbyReportOf: (each) => this.#standbyReportOf(each),
     })
     this.keepers.set(name, keeper)
     return keeper
+  }
+
+  /** A standby that boots without a quorum has no keeper, and gets none here, because a keeper would act on an unconfirmed record. */
+  async #readCopy<T>(
+    name: string,
+    signal: AbortSignal,
+    read: (pool: ProjectPool, project: PooledProject) => T,
+  ): Promise<T | null> {
+    const project = this.#with.store.projects.values.get(name)
+    if (project === undefined || !isPooled(project)) return null
+    const pool = this.keepers.get(name)?.pool ?? new ProjectPool(project.standby.pool, this.#host)
+    return pool.alone(signal, () => read(pool, project))
+  }
+
+  #standbyReportOf({ name, standby }: Project): PoolReport | undefined {
+    const report = this.#with.store.pools.values.get(`${name}/${standby?.node}`)
+    return this.#isConfirmed && report?.pool === standby?.pool ? report : undefined
+  }
+
+  /** Checks that no host which answers has writes that this one lacks. @throws ProjectError `PRJ_NO_DATA`, PoolError, DockerError, NotYet */
+  async #requireNewest(start: Pick<PoolOpening, 'project' | 'isUnderLease' | 'signal'>): Promise<void> {
+    const { project, signal } = start
+    const { node, pool: name } = project.standby
+    const [status, objection] = await Promise.all([
+      node === null ? null : this.#with.statusOn(node, project.name, signal),
+      requireStillHolder(start, this.#with).catch((error: Error) => error),
+    ])
+    // The record of this start may be an old one, and must not replace the keeper of a newer one.
+    const keeper = objection ? this.keepers.get(project.name) : this.keeperOf(project)
+    if (keeper?.pool.name === name && epochOf(keeper.project) === epochOf(project)) {
+      const { pool } = keeper
+      if (pool.exists === null) await pool.inRound(signal, () => {}).catch(awaitPool)
+      if (node !== null && status?.path.includes(`/${name}/`)) keeper.compareWith(node, status.snapshots)
+      if (keeper.divergence !== null) await lastSnapshotOf(pool, project, signal).catch(() => {})
+      if (keeper.divergence !== null) throw noData(divergenceText(project, keeper.divergence))
+    }
+    if (objection) throw objection
   }
 
   async #follow(signal: AbortSignal): Promise<number> {

@@ -1,4 +1,5 @@
 import type { PoolSpace } from '../../../pools/pool.ts'
+import type { Generation } from '../../model/generation.ts'
 import type { PoolSnapshot } from '../../model/snapshots.ts'
 import type { LocalWritesState } from '../../model/standby.ts'
 import type { CycleTotals } from './cycles.ts'
@@ -18,6 +19,8 @@ export interface PoolStatus {
   readonly pauseMs: number | null
   /** On the holder. Releases before 0.8.0 lack it. */
   readonly cycles?: CycleTotals
+  /** On the holder: the writes that it has made in the current epoch. Releases before 0.9.0 lack it. */
+  readonly generation?: Generation | null
   /** On the holder of a project with `--confirm-writes`. */
   readonly writes?: LocalWritesState
 }

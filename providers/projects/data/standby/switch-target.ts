@@ -1,7 +1,7 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import type { PoolMoveKind } from '../../model/operation.ts'
-import { epochOf } from '../../model/pooled.ts'
+import { epochOf, hasMissedRestore } from '../../model/pooled.ts'
 import { TAKEOVER_AGE_MS_MAX } from '../../model/standby.ts'
 import { requirePoolUnused } from '../account/users.ts'
 import { refusal } from '../move/parts.ts'
@@ -80,9 +80,10 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       (certainMs ?? 0) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX
     )
       throw refusal(`the copy on ${node} is ${age} old`)
+    const undone = hasMissedRestore(project, copy.name) ? '; it is from before the last restore of data' : ''
     return offering(
       attempt,
-      `it has taken over from ${move.from} with a copy that was ${age} old, counting any time for which ${move.from} was off${isConfirmed ? '; that copy has every confirmed write' : ''}`,
+      `it has taken over from ${move.from} with a copy that was ${age} old, counting any time for which ${move.from} was off${isConfirmed ? '; that copy has every confirmed write' : ''}${undone}`,
       copy.name,
     )
   }

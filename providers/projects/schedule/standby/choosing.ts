@@ -6,6 +6,7 @@ import type { PoolReport, ShutdownMark } from '../../model/standby.ts'
 import { type Cluster, nodeOf, type SchedulerView, statusOf, troubleOf, zoneOf } from '../cluster.ts'
 import { ranked, whyNot } from '../eligibility.ts'
 import { hasChecked, reportedObstacleOn, whyUnfitStandby } from '../fitness.ts'
+import { divergenceOf } from './newer-data.ts'
 
 /** How long a standby may be away or broken before another host is filled. A reboot must not cost a full copy. */
 const ABSENCE_MS = 300_000
@@ -37,7 +38,8 @@ export function holdsShutdownMark(project: Project | undefined, node: string, cl
 export function hasCurrentCopy(project: PooledProject, node: string | null, cluster: Cluster): boolean {
   return (
     statusOf(cluster, node ?? '') === 'up' &&
-    poolReportOf(project, node, cluster)?.currentEpoch === epochOf(project)
+    poolReportOf(project, node, cluster)?.currentEpoch === epochOf(project) &&
+    divergenceOf(project, cluster) === null
   )
 }
 
@@ -89,6 +91,9 @@ export function chooseStandby(project: Project, cluster: SchedulerView): Project
     .filter((name) => name !== holder && epochOn(name) > epochOf(project))
     .sort((a, b) => epochOn(b) - epochOn(a))
   if (newest !== undefined) return withStandby(project, { node: newest })
+  // A host with writes that the holder lacks receives no copies, and must not be replaced for that.
+  const ahead = divergenceOf(project, cluster)?.node
+  if (ahead !== undefined) return ahead === node ? project : withStandby(project, { node: ahead })
 
   const candidates = standbyCandidates(project, holder, cluster)
   if (node === null || node === holder)

@@ -10,6 +10,7 @@ import { whyDown } from '../eligibility.ts'
 import { refused } from '../placement-change.ts'
 import { wayBackOf } from '../way-back.ts'
 import { poolReportOf } from './choosing.ts'
+import { divergenceOf } from './newer-data.ts'
 import { withPoolMove } from './switching.ts'
 
 /* The commands takeover, restore and `rollback --with-data`. Each returns a record with a move, whose outcome is recorded under `id`. */
@@ -51,7 +52,7 @@ export function takenOver(project: Project, id: string, cluster: Cluster): Proje
   const isBroken =
     poolReportOf(project, holder, cluster)?.problem != null ||
     copiesOf(project).some((copy) => troubleOf(project, copy, cluster)?.state === 'no-data')
-  if (!isBroken && epoch <= epochOf(project))
+  if (!isBroken && epoch <= epochOf(project) && divergenceOf(project, cluster) === null)
     throw refused(
       `${holder} is up and has the data; \`constellation projects move ${name} ${node}\` switches over and loses nothing`,
     )

@@ -1,4 +1,5 @@
 import { lasting } from '../../../../runtime/words.ts'
+import { divergenceText } from '../../model/divergence.ts'
 import { operationOf } from '../../model/operation.ts'
 import { lackedOn } from '../../model/pool-contents.ts'
 import {
@@ -15,6 +16,7 @@ import { type Cluster, currentReport, nodeOf, sicknessOf, statusOf, troubleOf } 
 import { whyDown } from '../eligibility.ts'
 import { whyUnfitStandby } from '../fitness.ts'
 import { hasCurrentCopy, poolReportOf } from './choosing.ts'
+import { divergenceOf } from './newer-data.ts'
 import { isAutomatic, isStandbyReady, whyQuorumAtRisk } from './takeover.ts'
 
 /** How well a project is protected, as shown to users. */
@@ -33,6 +35,8 @@ export interface StandbyStatus {
   readonly text: string
   /** Why the standby could not start the project, if that is so. */
   readonly obstacle?: string
+  /** The host with writes that the holder lacks. */
+  readonly newerOn?: string
 }
 
 type StandbyLine = readonly [StandbyStatus['state'], string]
@@ -53,7 +57,16 @@ export function standbyStatusOf(project: Project, cluster: Cluster): StandbyStat
       ? withHolder(project, cluster)
       : withoutHolder(project, cluster)
   const obstacle = whyUnfitStandby(project, standby.node, cluster)
-  return { state, holder, node: standby.node, epoch: epochOf(project), text, ...(obstacle && { obstacle }) }
+  const newerOn = statusOf(cluster, holder) === 'up' ? divergenceOf(project, cluster)?.node : undefined
+  return {
+    state,
+    holder,
+    node: standby.node,
+    epoch: epochOf(project),
+    text,
+    ...(obstacle && { obstacle }),
+    ...(newerOn && { newerOn }),
+  }
 }
 
 function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
@@ -61,6 +74,8 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
   const { node } = standby
   if (!standby.isWanted && (project.rollout ?? project.probation)?.dropsStandby)
     return ['converting', 'the data leave the pool once the new version has run for a minute']
+  const divergence = divergenceOf(project, cluster)
+  if (divergence !== null) return ['alone', divergenceText(project, divergence)]
   if (!standby.isWanted) return ['converting', 'the data are being copied out of the pool']
   if (node === null)
     return ['alone', 'no host can be the standby; add one with `sudo constellation setup --projects`']
@@ -68,11 +83,6 @@ function withHolder(project: PooledProject, cluster: Cluster): StandbyLine {
   if (down !== null) return ['alone', `the standby ${down}`]
   const report = poolReportOf(project, node, cluster)
   const spare = project.assignments.find((each) => each.node === node)
-  if ((report?.newestEpoch ?? 0) > epochOf(project))
-    return [
-      'alone',
-      `${node} has newer data than the holder; go on with them by \`constellation projects takeover ${name}\``,
-    ]
   if (!isStandbyReady(project, cluster)) {
     if (report?.problem) return ['alone', `${copyText(project, cluster)}: ${report.problem}`]
     const unfit = whyUnfitStandby(project, node, cluster)

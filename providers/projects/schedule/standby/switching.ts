@@ -16,6 +16,7 @@ import { type Cluster, isShuttingDown, nodeOf, type SchedulerView, statusOf } fr
 import { whyUnfitStandby } from '../fitness.ts'
 import { wayBackOf } from '../way-back.ts'
 import { nextStandbyOf, poolReportOf, whyNotStandby } from './choosing.ts'
+import { divergenceOf } from './newer-data.ts'
 
 /* Begins the operations on the pool of a project with a standby. `../operations/` takes their steps. */
 
@@ -41,6 +42,7 @@ export function successorOfCordoned(project: Project, cluster: Cluster): string 
   const [holder, { node }] = [dataHolderOf(project), project.standby]
   if (node === null || nodeOf(cluster, holder)?.isCordoned !== true) return null
   const isFit =
+    divergenceOf(project, cluster) === null &&
     whyNotStandby(project, holder, node, cluster) === null &&
     whyUnfitStandby(project, node, cluster) === null &&
     poolReportOf(project, node, cluster)?.problem == null
@@ -68,6 +70,7 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
   const mayConvert = mayBegin('convert', project)
   if (mayConvert && !modeOf(project).hasLocalData) return withoutStandby(project)
   if (statusOf(cluster, dataHolderOf(project)) !== 'up') return project
+  if (divergenceOf(project, cluster) !== null) return project
   if (mayConvert && !isPooled(project)) return withPoolMove(project, { kind: 'adoption' }, cluster)
   // A crash within the probation brings the old version back, and the standby with it.
   if (mayConvert && !standby.isWanted && !project.probation?.dropsStandby)

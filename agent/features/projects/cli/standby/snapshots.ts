@@ -9,7 +9,7 @@ import { localTime, renderTable } from '../../../../cli/table.ts'
 import { fetchAccount, fetchAccountAfter } from '../../account/run.ts'
 import { fateLines, trashedLines } from '../../account/trash-lines.ts'
 import type { ProjectDetail } from '../../api/answers.ts'
-import type { PoolSnapshotList } from '../../api/standby-answers.ts'
+import type { PoolSnapshotList, StandbyDetail } from '../../api/standby-answers.ts'
 import { call, pathOf } from '../calls.ts'
 import { type AskingOptions, runChange, warnAndConfirm } from '../changes.ts'
 import { resolveGroup } from '../groups.ts'
@@ -68,7 +68,7 @@ export async function restoreSnapshot(
       'CLI_USAGE',
       `"${name}" has no backup target, so choose a snapshot with --at TIME or --backup ID; \`constellation projects snapshots ${name}\` lists them`,
     )
-  const [{ summary }, snapshot] = await preview(io, name, 'restore', options, { atMs, snapshot: id })
+  const [{ summary, standby }, snapshot] = await preview(io, name, 'restore', options, { atMs, snapshot: id })
   const isOfOtherVersion =
     snapshot.kind === 'deploy'
       ? snapshot.version <= (summary.version ?? 0)
@@ -76,6 +76,7 @@ export async function restoreSnapshot(
   await warnAndConfirm(io, name, options, [
     goingBackLine(name, snapshot),
     LOSS_LINE,
+    ...newerLines(name, standby),
     ...(isOfOtherVersion
       ? [
           `Version ${summary.version} will run on data of another version; \`rollback --with-data\` sets both back.`,
@@ -119,6 +120,7 @@ export async function runDataRollback(
     ...restored.map(({ record, own }) => goingBackLine(addressOf(record), own)),
     ...(sparesGroups ? ['The other groups have no such snapshot, and keep any data that they have.'] : []),
     LOSS_LINE,
+    ...(plan.groups ?? [plan]).flatMap((each) => newerLines(addressOf(each.summary.name), each.standby)),
   ])
   await runChange(io, restored[0]?.record ?? name, 'rollback', options, {
     ...request,
@@ -144,6 +146,13 @@ async function preview(
   )
   if (snapshot === undefined) throw new CliError('CLI_FAILED', 'the agent has named no snapshot')
   return [project, snapshot]
+}
+
+function newerLines(address: string, standby: StandbyDetail | undefined): readonly string[] {
+  if (standby?.newerOn === undefined) return []
+  return [
+    `${standby.newerOn} has writes that ${standby.holder} lacks, and keeps them as unsent writes. To go on with them instead: \`sudo constellation projects takeover ${address}\`.`,
+  ]
 }
 
 function goingBackLine(project: string, { name, atMs }: PoolSnapshot): string {

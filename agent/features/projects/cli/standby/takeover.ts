@@ -5,7 +5,7 @@ import { separationLines } from '../../account/separation.ts'
 import type { ProjectDetail } from '../../api/answers.ts'
 import type { StandbyDetail } from '../../api/standby-answers.ts'
 import { copyLines } from '../../takeover/lines.ts'
-import { planOf, takeOverInPair } from '../../takeover/run.ts'
+import { comparisonLines, planOf, takeOverInPair } from '../../takeover/run.ts'
 import { call, pathOf } from '../calls.ts'
 import { type AskingOptions, warnAndConfirm } from '../changes.ts'
 import { resolveGroup } from '../groups.ts'
@@ -26,12 +26,18 @@ export async function runTakeover(io: CliIo, address: string, options: AskingOpt
     call(api, pathOf(name, 'takeover'), { method: 'POST', json: { dryRun } })
   const { move, data } = await post(true)
   await warnAndConfirm(io, address, options, [
-    ...copyLines(
-      { address, ageMs: standby?.ageMs ?? null, reason: standby?.obstacle },
-      move?.from ?? '',
-      move?.to ?? '',
-      standby?.writes,
-    ),
+    ...(standby?.newerOn
+      ? [
+          `${standby.text}.`,
+          `${address} goes on with the data of ${move?.to}. Those of ${move?.from} become unsent writes.`,
+        ]
+      : copyLines(
+          { address, ageMs: standby?.ageMs ?? null, reason: standby?.obstacle },
+          move?.from ?? '',
+          move?.to ?? '',
+          standby?.writes,
+        )),
+    ...(await comparisonLines(api, [name])),
     ...separationLines({ data }, move?.from),
     // A holder that answers is stopped first.
     ...(move?.step === 'stopping'

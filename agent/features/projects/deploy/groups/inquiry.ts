@@ -26,6 +26,7 @@ import { inquireCoverage } from '../../confirmed-writes/plan.ts'
 import { withSplitNetworks } from '../../networks/plan.ts'
 import { planSubnets } from '../../networks/subnets.ts'
 import type { DeployInquiry, ProjectInquiry, WholeInquiry } from '../inquiry.ts'
+import { inquireRefilled } from '../refilled.ts'
 import { declaredInForce } from '../settings/in-force.ts'
 import { appliedFlags } from '../settings/kept-hosts.ts'
 import { inquireStandby } from '../standby-inquiry.ts'
@@ -64,6 +65,7 @@ export async function inquireGroups(
       request,
       analysis: { shape },
     } = part
+    const refilled = inquireRefilled(context, name, shape, signal)
     const survey =
       shape === analysis.shape ? whole.survey : await surveyFor(context, name, shape, request, signal)
     const group = { ...part, ...(await inquireStandby(context, { ...part, survey }, signal)) }
@@ -72,6 +74,7 @@ export async function inquireGroups(
       ...(await inquireCoverage(context, group)),
       addressUse: await inquireAddress(context, request.placement?.address, signal),
       hostRefusals: await refusalsOfHosts(context, group, signal),
+      refilled: await refilled,
     }
   })
   return { ...whole, groups: await Promise.all(groups) }

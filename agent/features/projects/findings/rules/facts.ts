@@ -1,5 +1,6 @@
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import type { Cluster } from '../../../../../providers/projects/schedule/cluster.ts'
+import type { ComparedBackup } from '../../../../../providers/projects/schedule/standby/newer-data.ts'
 import type { ProjectStatus } from '../../../../../providers/projects/schedule/summary.ts'
 
 /**
@@ -10,4 +11,6 @@ export interface ProjectFacts {
   readonly project: Project
   readonly summary: ProjectStatus
   readonly cluster: Cluster
+  /** The last backup on each target. They are looked up only while the holder of a pool is away. */
+  readonly backups?: readonly ComparedBackup[]
 }

@@ -1,3 +1,4 @@
+import { choicesIn, choicesText, hasKeptCopy } from '../../../../../providers/projects/model/divergence.ts'
 import { dataHolderOf, epochOf, isPooled } from '../../../../../providers/projects/model/pooled.ts'
 import { isRemoved } from '../../../../../providers/projects/model/record.ts'
 import type { PoolReport } from '../../../../../providers/projects/model/standby.ts'
@@ -15,6 +16,12 @@ import {
   standbyCandidates,
 } from '../../../../../providers/projects/schedule/standby/choosing.ts'
 import {
+  choicesWithBackup,
+  divergenceOf,
+  newerBackupIn,
+  standbyGenerationOf,
+} from '../../../../../providers/projects/schedule/standby/newer-data.ts'
+import {
   copyText,
   standbyStatusOf,
   unconfirmedText,
@@ -29,13 +36,19 @@ import { titleOf } from './with-names.ts'
 const TAKEOVER_TOLD_MS = 600_000
 
 /** Reports a project whose holder is lost, and whose standby does not take over by itself. */
-export function waitingTakeover({ project, cluster }: ProjectFacts): readonly Finding[] {
+export function waitingTakeover({ project, cluster, backups = [] }: ProjectFacts): readonly Finding[] {
   const status = standbyStatusOf(project, cluster)
   if (!isPooled(project) || status?.state !== 'waiting' || !isLost(cluster, status.holder)) return []
   const { holder, node } = status
   const about = { node: ifCordoned(cluster, holder), subject: project.name }
   const down = `${titleOf(project)} is down: ${whyDown(cluster, holder)}`
   const unfit = whyUnfitStandby(project, node, cluster)
+  const backup = newerBackupIn(backups, standbyGenerationOf(project, cluster))
+  if (backup !== undefined && statusOf(cluster, node ?? '') === 'up') {
+    const seen = `${down}, and ${copyText(project, cluster)}; a backup has later writes`
+    const remedy = `Bring ${holder} back, which keeps all that has reached its disk. Or make sure that it is off, and choose. ${choicesText(choicesWithBackup(project, backup))}.`
+    return [finding('project-takeover-waits', { ...about, seen, remedy })]
+  }
   if (statusOf(cluster, node ?? '') === 'up' && poolReportOf(project, node, cluster)?.newestEpoch)
     return [
       finding('project-takeover-waits', {
@@ -50,20 +63,35 @@ export function waitingTakeover({ project, cluster }: ProjectFacts): readonly Fi
   return [finding('project-takeover-waits', { ...about, seen, remedy })]
 }
 
+/** Reports a holder that lacks writes which another host has. */
+export function divergedData({ project, cluster }: ProjectFacts): readonly Finding[] {
+  const [holder, divergence] = [dataHolderOf(project), divergenceOf(project, cluster)]
+  if (
+    divergence === null ||
+    project.move !== null ||
+    isRemoved(project) ||
+    statusOf(cluster, holder) !== 'up'
+  )
+    return []
+  return [
+    finding('project-data-diverged', {
+      node: null,
+      subject: project.name,
+      seen: `${divergence.node} has newer data of ${titleOf(project)} than its holder ${holder}`,
+      remedy: `${choicesText(choicesIn(project, divergence))}. Either keeps the other data as unsent writes.`,
+    }),
+  ]
+}
+
 /** Reports a project that runs without a usable standby, unless another finding names the cause. */
 export function unprotected(facts: ProjectFacts): readonly Finding[] {
   const { project, cluster } = facts
   const status = standbyStatusOf(project, cluster)
   if (!isPooled(project) || project.move !== null || project.current === null) return []
-  if (status?.state !== 'alone' && status?.state !== 'filling') return []
+  if ((status?.state !== 'alone' && status?.state !== 'filling') || status.newerOn) return []
   const { state, holder, node, text } = status
   const subject = project.name
   const copiedEpoch = poolReportOf(project, node, cluster)?.newestEpoch ?? 0
-  if (copiedEpoch > epochOf(project)) {
-    const seen = `${node} has newer data of ${titleOf(project)} than its holder ${holder}, and receives no copies`
-    const remedy = `To go on with the data of ${node}, run \`sudo constellation projects takeover NAME\`. Those of ${holder} are then kept as unsent writes, which you can restore.`
-    return [finding('project-standby-lagging', { node, subject, seen, remedy })]
-  }
   const isUp = statusOf(cluster, node ?? '') === 'up'
   const unfit = isUp ? whyUnfitStandby(project, node, cluster) : null
   if (unfit !== null) {
@@ -130,7 +158,8 @@ function* findingsIn(
   if (isTight) yield finding('project-pool-tight', { node, subject, seen: `${pool} has no room to grow` })
   if (isHolder && problem !== null && !isTroubled(facts, node))
     yield finding('project-pool-failing', { node, subject, ...explained(`${pool} fails`, problem) })
-  for (const snapshot of unsent) {
+  // `divergedData` reports a copy of the running epoch.
+  for (const snapshot of unsent.filter((each) => isHolder || !hasKeptCopy([each], epochOf(facts.project)))) {
     const id = argument(snapshot, 'ID')
     const move = isHolder ? '' : '`sudo constellation projects move NAME HOST` and then '
     yield finding('project-unsent-writes', {

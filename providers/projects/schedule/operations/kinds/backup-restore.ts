@@ -86,7 +86,8 @@ function switchedToBackup(project: Project, move: Move, report: MoveReport, clus
     const includes = [...new Set([...standby.includes, ...includesOf(project, Object.keys(report.places))])]
     const versions = current !== null &&
       current !== backup.version && { versions: { replaced: current, restored: backup.version } }
-    const offer = report.epoch ? { ...report, epoch: { ...report.epoch, ...versions } } : report
+    const origin = backup.generation && !backup.hasExclusions ? { restoredFrom: backup.generation } : {}
+    const offer = report.epoch ? { ...report, epoch: { ...report.epoch, ...versions, ...origin } } : report
     const pooled = { ...restored, standby: { ...standby, includes } }
     return withCopy(switched(pooled, move, offer, cluster), to, cluster.nowMs)
   }

@@ -30,6 +30,9 @@ function textPool(live: number[]) {
     createLive: async () => {},
     deleteSnapshots: async () => {},
     writers: async () => [],
+    // The pool has no index.
+    readText: async (path) => (path === 'lineage.json' ? null : Promise.reject(new Error('no index'))),
+    writeText: async () => {},
     async snapshot({ name, unlessSameAs }) {
       if (pool.snapshots.get(unlessSameAs) === pool.data) return null
       pool.snapshots.set(name, pool.data)
@@ -64,7 +67,13 @@ async function pair(t: Test, serve?: (socket: Socket) => unknown) {
       now: () => ({ bootId: 'boot', uptimeMs: 0, wallMs: Date.now() }),
     }
     const store = { projects: { values: new Map([['shop', RECORD]]) }, pools: { values: new Map() } }
-    const standbys = new Standbys(host, { connect: dial, store, isAlive: () => true, onChange: () => {} })
+    const standbys = new Standbys(host, {
+      connect: dial,
+      store,
+      isAlive: () => true,
+      statusOn: async () => a.keeper.status,
+      onChange: () => {},
+    })
     return { files, store, standbys, keeper: standbys.keeperOf(RECORD) }
   })
   t.teardown(async () => {

@@ -13,6 +13,7 @@ t.test('unsent writes bear the version that last started on their host', async (
   const files = {
     contents: async () => ({ live: [1], snapshots }),
     writers: async () => [],
+    readText: async () => null,
     snapshot: async ({ name }) => snapshots.push(name),
     deleteLive: async () => {},
   }

@@ -1,3 +1,4 @@
+import { ProjectPool } from '../../../../../providers/projects/data/standby/project-pool.ts'
 import {
   dataHolderOf,
   epochOf,
@@ -71,9 +72,7 @@ export class ModelPool {
   }
 
   bestCopy(project: Pick<Project, 'standby'>): ModelSnapshot | undefined {
-    const newest = this.snapshots.findLast(({ kind }) => kind !== 'unsent')
-    if ((newest?.epoch ?? 0) >= epochOf(project)) return newest
-    return this.find(project.standby?.epochs.at(-1)?.base) ?? newest
+    return ProjectPool.prototype.bestCopy.call(this, project) as ModelSnapshot | undefined
   }
 
   /** Returns the holder's subvolume of the record's epoch; null if this host cannot have it. */

@@ -1,0 +1,76 @@
+/* What a deploy says about a former host on which the names of the Compose file have data again. */
+
+import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
+import { itemText } from '../../../../providers/projects/model/data-keys.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import type { Home, Project } from '../../../../providers/projects/model/project.ts'
+import { isRemoved } from '../../../../providers/projects/model/record.ts'
+import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
+import { listed } from '../../../../runtime/words.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { Refusal } from '../api/deploy/answers.ts'
+import { quotedPlace } from '../api/detail.ts'
+import type { DeployInquiry } from './inquiry.ts'
+import type { PlanRemarks } from './notes.ts'
+
+/** A host that does not answer must not hold up the deploy of a project that runs elsewhere. */
+const LOOK_MS = 5_000
+
+/** Asks the hosts about a project that runs, if it has ever left one. Never rejects. */
+export async function inquireRefilled(
+  context: ProjectsContext,
+  name: string,
+  shape: ProjectShape,
+  signal: AbortSignal,
+): Promise<DataSurvey['refilled']> {
+  const old = context.store.projects.values.get(name)
+  if (old === undefined || isRemoved(old) || old.current === null || modeOf(old).hasDataPerCopy)
+    return undefined
+  if (!old.homes.some(({ movedBy, acceptedAt }) => movedBy ?? acceptedAt)) return undefined
+  const limit = AbortSignal.any([signal, AbortSignal.timeout(LOOK_MS)])
+  return (await context.survey(name, shape, { signal: limit }).catch(() => null))?.refilled
+}
+
+/** Refuses a first deploy that does not say whether it means the data that a move has taken along, or those that have come back. */
+export function unchosenRefusal({ name, survey, request, standby }: DeployInquiry): Refusal | null {
+  const [again] = survey?.refilled ?? []
+  const hosts = survey?.homes.map(({ node }) => node) ?? []
+  if (again === undefined || hosts.length < 2 || request.placement?.on !== undefined || standby.found)
+    return null
+  const others = hosts.filter((node) => node !== again.node)
+  return {
+    where: null,
+    message: `"${name}" has data on ${listed(others)}, and ${againText(again)}; either may have writes that the other lacks`,
+    remedy: `${hosts.map((node) => `to go on with those on ${node}, deploy with --on ${node}`).join('; ')}. The other data are kept`,
+  }
+}
+
+/** Names the data that a deploy passes over, and refuses a host to which only some have come back. */
+export function refilledRemarks({ survey, refilled = [] }: DeployInquiry, next: Project): PlanRemarks {
+  const isHome = ({ node }: Home): boolean => next.homes.some((home) => home.node === node)
+  const name = projectOf(next)
+  const refusals = (survey?.refilled ?? []).filter(isHome).flatMap((again) => {
+    const stale = Object.keys(survey?.outdated.find(({ node }) => node === again.node)?.places ?? {})
+    const lacking = stale.filter((key) => next.versions.at(-1)?.shape.data.some((item) => item.key === key))
+    if (lacking.length === 0) return []
+    return {
+      where: null,
+      message: `${againText(again)}, but lacks ${listed(lacking.map((key) => itemText(key)))}`,
+      remedy: `copy the rest there, or choose another host with --on; \`constellation projects data ${name}\` lists all data`,
+    }
+  })
+  const notes = refilled
+    .filter((again) => !isHome(again))
+    .map((again) => ({
+      where: null,
+      kind: 'found-data' as const,
+      message: `${againText(again)}. This deploy goes on with those on ${next.homes[0]?.node}, and keeps the others. To go on with them instead, run \`sudo constellation projects remove ${name}\`, and deploy with --on ${again.node}`,
+    }))
+  return { refusals, notes }
+}
+
+function againText({ node, places }: Home): string {
+  const names = Object.entries(places).map(([key, place]) => quotedPlace(place, key))
+  return `${node}, which the project has left, has data in ${listed(names)} again`
+}

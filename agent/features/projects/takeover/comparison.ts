@@ -1,0 +1,44 @@
+import { groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
+import { hasMissedRestore, isPooled } from '../../../../providers/projects/model/pooled.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { withAddress } from '../../../../providers/projects/model/wording.ts'
+import { abortable } from '../../../../runtime/wait.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import type { TakeoverComparison } from '../api/standby-answers.ts'
+import { newerBackupLine } from '../backups/newer-data.ts'
+
+/** A target that is out of reach has no newer data, and the project is down meanwhile. */
+const TARGETS_MS = 10_000
+
+/**
+ * Compares the standby's copy of each group with the restores and the backups. It reads the targets, because the survivor of two hosts may never have
+ * heard of the holder's last backup. Never rejects.
+ */
+export async function compareCopies(
+  context: ProjectsContext,
+  project: Project,
+  client: AbortSignal,
+): Promise<TakeoverComparison> {
+  const name = projectOf(project)
+  const records = groupsOf(name, context.store.projects.values.values()).filter(isPooled)
+  if (records.length === 0) return []
+  const signal = AbortSignal.any([client, AbortSignal.timeout(TARGETS_MS)])
+  const search = abortable(context.backups.list(name, undefined, signal), signal).catch(() => null)
+  return Promise.all(
+    records.map(async (record) => {
+      const copy = await context.pools.copyOn(record.name, record.standby.node ?? '', signal)
+      const { backups = [], problems } = (await search) ?? {}
+      const unread = problems?.map(withAddress) ?? ['the targets were not read in time']
+      return {
+        name: record.name,
+        lines: [
+          hasMissedRestore(record, copy)
+            ? 'The copy is from before the last restore or `rollback --with-data`, so the takeover undoes that.'
+            : [],
+          newerBackupLine(record, copy, backups) ?? [],
+          unread.map((text) => `A newer backup may be out of reach: ${text}.`),
+        ].flat(),
+      }
+    }),
+  )
+}

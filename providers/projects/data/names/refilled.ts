@@ -1,0 +1,59 @@
+/*
+ * Names that have data again. A move sets the data of its source aside, and blocks their names. Whatever lies under such a name
+ * afterwards was put there by somebody, so the mark of the move says nothing about it. These functions throw DockerError or ResticError.
+ */
+
+import type { DataPlace, Home } from '../../model/project.ts'
+import { lookAtPlaces } from '../account/contents.ts'
+import type { DataHost } from '../data-host.ts'
+import { lookInto } from '../looking.ts'
+import type { ProjectMarks } from '../marks.ts'
+import { holds } from '../places.ts'
+import { isBound } from './volumes.ts'
+
+/** Returns the names that the project has vacated on this host, and that hold data now. */
+export async function refilledNames(
+  host: DataHost,
+  { left, renamed }: ProjectMarks,
+  signal: AbortSignal,
+): Promise<readonly DataPlace[]> {
+  const vacated = renamed.flatMap(({ id, places }) =>
+    left.some((mark) => mark.id === id && mark.isFinal) ? Object.values(places) : [],
+  )
+  const foundAt = await lookInto(host.storage, vacated, signal)
+  const taken: DataPlace[] = []
+  // The engine tells a blocker, which spares the start of a helper.
+  for (const name of vacated.filter((each) => ['filled', 'file'].includes(foundAt(each)))) {
+    const volume = 'volume' in name ? await host.storage.volume(name.volume, signal) : null
+    if (volume === null || !isBound(volume)) taken.push(name)
+  }
+  const contents = await lookAtPlaces(host, taken, { limitMs: 0 }, signal)
+  return taken.filter((_, at) => contents[at]?.hasData !== false)
+}
+
+/** Returns marks that do not call the data under these names stale. */
+export function withNamesCounted(marks: ProjectMarks, names: readonly DataPlace[]): ProjectMarks {
+  const isStale = ([, place]: readonly [string, DataPlace]): boolean =>
+    !names.some((name) => holds(name, place))
+  const left = marks.left.map((mark) => ({
+    ...mark,
+    places: Object.fromEntries(Object.entries(mark.places).filter(isStale)),
+  }))
+  return { ...marks, left }
+}
+
+/** Accepts the refilled names that the plan of a first deploy has chosen, and returns the marks. Call it within `DataMarks.alone`. */
+export async function acceptRefilled(
+  host: DataHost,
+  project: string,
+  home: Home,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<ProjectMarks> {
+  const chosen = (await refilledNames(host, marks, signal)).filter((name) =>
+    Object.values(home.places).some((place) => holds(name, place)),
+  )
+  if (chosen.length === 0) return marks
+  await host.marks.reuse(project, marks.left, chosen, signal)
+  return host.marks.read(project, signal)
+}

@@ -1,0 +1,101 @@
+/*
+ * Tells a snapshot that a holder has pruned from one that it has never made, or has forgotten because its disk was set back.
+ *
+ * Positions only grow, so the holder's own snapshots cover all of them but the gaps between two consecutive ones. It notes those gaps
+ * in which it could have been set back: before the first snapshot of each run of the agent, and any that is long. The file lies in the
+ * pool, beside the subvolumes, so it goes back together with the snapshots. A gap that is not noted is taken for pruned snapshots.
+ */
+
+import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
+import type { Pool } from '../../../pools/pool.ts'
+import type { Gap } from '../../model/generation.ts'
+import type { PoolSnapshot } from '../../model/snapshots.ts'
+
+type Position = Pick<PoolSnapshot, 'epoch' | 'atMs'>
+
+interface LineageFacts {
+  /** Oldest first. */
+  readonly gaps: readonly (readonly [epoch: number, ...gap: Gap])[]
+  /** The newest snapshot of a subvolume, if a full pool had to delete it. */
+  readonly deleted?: Position | undefined
+  /** The latest epoch whose last writes this host has kept as unsent writes. A user may have deleted those since. */
+  readonly keptEpoch?: number | undefined
+}
+
+const FILE = 'lineage.json'
+/** A virtual machine can be set back together with its memory. A holder without a standby makes a snapshot every minute. */
+const LONG_GAP_MS = 90_000
+const GAPS_KEPT = 200
+
+/** The file `lineage.json` of a pool. */
+export class Lineage {
+  readonly #files: Pick<Pool, 'readText' | 'writeText'>
+  #facts: LineageFacts | null = null
+  #isSaved = true
+  /** The last snapshot that this run of the agent has made. */
+  #made: Position | null = null
+
+  constructor(files: Pick<Pool, 'readText' | 'writeText'>) {
+    this.#files = files
+  }
+
+  /** Reads the file once. A damaged file counts as empty. @throws PoolError, DockerError */
+  async load(signal: AbortSignal): Promise<void> {
+    if (this.#facts !== null) return
+    const stored = fieldsOf(parseJson((await this.#files.readText(FILE, signal)) ?? ''))
+    const gaps = Array.isArray(stored.gaps) ? stored.gaps.filter(Array.isArray) : []
+    this.#facts = { ...stored, gaps } as unknown as LineageFacts
+  }
+
+  /** Writes the file if it has changed. @throws PoolError, DockerError */
+  async save(signal: AbortSignal): Promise<void> {
+    if (this.#isSaved) return
+    await this.#files.writeText(FILE, JSON.stringify(this.#facts), signal)
+    this.#isSaved = true
+  }
+
+  /** Forgets all about a pool that is gone. */
+  forget(): void {
+    this.#facts = null
+    this.#made = null
+    this.#isSaved = true
+  }
+
+  get keptEpoch(): number {
+    return this.#facts?.keptEpoch ?? 0
+  }
+
+  gapsOf(epoch: number): readonly Gap[] {
+    return (this.#facts?.gaps ?? []).flatMap(([own, ...gap]) => (own === epoch ? [gap] : []))
+  }
+
+  /** Returns the position of the newest snapshot that an epoch has had in this pool; null if none is known. */
+  positionOf(epoch: number, snapshots: readonly PoolSnapshot[]): number | null {
+    const positions = [snapshots.findLast((each) => each.epoch === epoch), this.#facts?.deleted].flatMap(
+      (each) => (each?.epoch === epoch ? each.atMs : []),
+    )
+    return positions.length === 0 ? null : Math.max(...positions)
+  }
+
+  /** @param after the result of `positionOf` from before the snapshot */
+  noteMade(snapshot: Position, after: number | null): void {
+    const { epoch, atMs } = snapshot
+    const isUnbroken = this.#made?.epoch === epoch && this.#made.atMs === after && atMs - after < LONG_GAP_MS
+    this.#made = snapshot
+    if (after !== null && !isUnbroken)
+      this.#change({ gaps: [...(this.#facts?.gaps ?? []), [epoch, after, atMs] as const].slice(-GAPS_KEPT) })
+  }
+
+  noteDeleted({ epoch, atMs }: Position): void {
+    this.#change({ deleted: { epoch, atMs } })
+  }
+
+  noteKept(epoch: number): void {
+    if (epoch > this.keptEpoch) this.#change({ keptEpoch: epoch })
+  }
+
+  #change(fields: Partial<LineageFacts>): void {
+    this.#facts = { gaps: [], ...this.#facts, ...fields }
+    this.#isSaved = false
+  }
+}

@@ -1,0 +1,93 @@
+/*
+ * What a host does about writes that the project's present data lack. `model/divergence.ts` describes the state in which a user must
+ * choose. Call the functions that change a pool within `ProjectPool.alone`. They throw PoolError or DockerError.
+ */
+
+import {
+  compareGenerations,
+  type Generation,
+  generationOfSnapshot,
+  lacksWrites,
+  parseGeneration,
+} from '../../model/generation.ts'
+import { epochOf, type PooledProject } from '../../model/pooled.ts'
+import { byAge, type PoolSnapshot, snapshotName, snapshotsIn } from '../../model/snapshots.ts'
+import type { ProjectPool } from './project-pool.ts'
+
+/** Returns what the holder has made in an epoch; null if it has had no snapshot of it. */
+export function heldGeneration(pool: ProjectPool, project: PooledProject, epoch: number): Generation | null {
+  const atMs = pool.lineage.positionOf(epoch, pool.snapshots)
+  if (atMs === null) return null
+  const generation = generationOfSnapshot(project, snapshotName({ epoch, atMs, version: 0, kind: 'copy' }))
+  return generation && { ...generation, gaps: pool.lineage.gapsOf(epoch) }
+}
+
+/** Returns the newest of a replica's snapshots that it has received. */
+export function newestCopyIn(snapshots: readonly PoolSnapshot[]): PoolSnapshot | undefined {
+  return snapshots.findLast(({ kind }) => kind !== 'unsent')
+}
+
+/** Returns a replica's newest copy if this holder has never made it; otherwise undefined. */
+export function unknownCopyIn(
+  pool: ProjectPool,
+  project: PooledProject,
+  snapshots: readonly PoolSnapshot[],
+): PoolSnapshot | undefined {
+  const copy = newestCopyIn(snapshots)
+  if (copy === undefined || pool.find(copy.name)) return undefined
+  const held = heldGeneration(pool, project, copy.epoch)
+  // Of an ended epoch the holder may have pruned the last snapshots, or have had only a copy. `keepLeftBehind` judges the end of those.
+  if (copy.epoch !== epochOf(project) && copy.atMs > (held?.position ?? 0)) return undefined
+  return lacksWrites(held, generationOfSnapshot(project, copy.name)) ? copy : undefined
+}
+
+/** Keeps a copy as unsent writes, which only a user deletes. It does so once for each epoch. */
+export async function keepCopy(pool: ProjectPool, copy: PoolSnapshot, signal: AbortSignal): Promise<void> {
+  const name = snapshotName({ ...copy, kind: 'unsent' })
+  if (copy.epoch <= pool.lineage.keptEpoch || pool.find(name)) return
+  await pool.files.copySnapshot(copy.name, name, signal)
+  pool.noteSnapshot(name)
+  pool.host.log.warn(
+    { pool: pool.name, snapshot: name },
+    'this host has writes that the holder lacks, and keeps them as a snapshot',
+  )
+}
+
+/**
+ * Keeps this host's copy of an ended epoch, if it has writes that were not secured at the end of that epoch. That is so after the restore
+ * of a backup without the holder, and after a takeover by a host with an older copy.
+ */
+export async function keepLeftBehind(
+  pool: ProjectPool,
+  project: PooledProject,
+  signal: AbortSignal,
+): Promise<void> {
+  const { epochs } = project.standby
+  const copy = newestCopyIn(pool.snapshots)
+  const next = epochs.find(({ number }) => number > (copy?.epoch ?? Number.POSITIVE_INFINITY))
+  if (copy === undefined || !next?.base || copy.epoch < (epochs[0]?.number ?? 0)) return
+  if (pool.newestEpoch >= epochOf(project) || pool.live.includes(copy.epoch)) return
+  // Only a periodic snapshot proves that something was written since the one before.
+  const written =
+    pool.snapshots.findLast(({ epoch, kind }) => epoch === copy.epoch && kind === 'copy') ?? copy
+  const [last] = snapshotsIn([next.last ?? ''])
+  if (last !== undefined && byAge(last, written) >= 0) return
+  const order = compareGenerations(
+    parseGeneration(next.restoredFrom),
+    generationOfSnapshot(project, written.name),
+  )
+  if (order === 'same' || order === 'contains') return
+  const isKept = snapshotsIn(pool.unsent).some(
+    (each) => each.epoch === copy.epoch && each.atMs >= written.atMs,
+  )
+  if (!isKept) await keepCopy(pool, copy, signal)
+  pool.lineage.noteKept(copy.epoch)
+}
+
+/** Returns the kept copy from which the holder's epoch has begun, and which therefore has no unsent writes any more. */
+export function chosenCopyIn(pool: ProjectPool, { standby }: PooledProject): readonly string[] {
+  const { base, last } = standby.epochs.at(-1) ?? {}
+  return snapshotsIn([base === last ? (base ?? '') : ''])
+    .filter(({ kind }) => kind !== 'unsent')
+    .flatMap((copy) => pool.find(snapshotName({ ...copy, kind: 'unsent' }))?.name ?? [])
+}

@@ -1,0 +1,68 @@
+/*
+ * A pool whose holder lacks writes that another host has, as after the holder's disk or the cluster was set back.
+ * The holder then stops, and no copies are sent, until a user chooses. Either choice begins an epoch, and keeps the other data as unsent writes.
+ */
+
+import { addressOf } from './groups.ts'
+import { dataHolderOf, epochOf, isPooled } from './pooled.ts'
+import type { Project } from './project.ts'
+import { snapshotsIn } from './snapshots.ts'
+import type { PoolReport } from './standby.ts'
+
+export interface Divergence {
+  /** The host that has the writes. */
+  readonly node: string
+  /** The snapshot with all writes of the holder; null until the holder has said that, which one before 0.9.0 never does. */
+  readonly held: string | null
+}
+
+/** One way to go on, for messages. */
+export interface DataChoice {
+  /** Such as `go on with the data of n2`. */
+  readonly text: string
+  readonly command: string
+}
+
+/** Finds a host with writes that the holder lacks, in the hosts' reports about their pools; null if there is none. */
+export function divergenceIn(project: Project, reports: Iterable<PoolReport>): Divergence | null {
+  if (!isPooled(project)) return null
+  const all = [...reports].filter(({ pool }) => pool === project.standby.pool)
+  const held = all.find(({ node }) => node === dataHolderOf(project))
+  // After a restore of the cluster, the record may only have to catch up with its holder.
+  const epoch = Math.max(epochOf(project), held?.liveEpoch ?? 0)
+  const other = all.find(
+    (each) => each !== held && (each.newestEpoch > epoch || hasKeptCopy(each.unsent, epoch)),
+  )
+  const lack = held?.lack?.epoch === epoch ? held.lack : undefined
+  const node = other?.node ?? lack?.node
+  return node === undefined ? null : { node, held: lack?.snapshot ?? null }
+}
+
+/** Tells whether a host has set its copy of a running epoch aside. Any other unsent writes belong to an epoch that has ended. */
+export function hasKeptCopy(unsent: readonly string[], epoch: number): boolean {
+  return snapshotsIn(unsent).some((each) => each.epoch === epoch)
+}
+
+/** Returns the command for the data of each host. */
+export function choicesIn(project: Project, { node, held }: Divergence): readonly DataChoice[] {
+  const [name, holder] = [addressOf(project), dataHolderOf(project)]
+  const id = held === null ? `, whose last snapshot \`constellation projects snapshots ${name}\` lists` : ''
+  return [
+    { text: `go on with the data of ${node}`, command: `sudo constellation projects takeover ${name}` },
+    {
+      text: `go on with those of ${holder}${id}`,
+      command: `sudo constellation projects restore ${name} --backup ${held ?? 'ID'}`,
+    },
+  ]
+}
+
+/** Returns choices as sentences, without the last full stop. */
+export function choicesText(choices: readonly DataChoice[]): string {
+  return choices.map(({ text, command }) => `To ${text}: \`${command}\``).join('. ')
+}
+
+/** Says what has happened, and both ways to go on. */
+export function divergenceText(project: Project, divergence: Divergence): string {
+  const choices = choicesText(choicesIn(project, divergence))
+  return `${divergence.node} has newer data than the holder ${dataHolderOf(project)}. ${choices}. Either keeps the other data`
+}
