@@ -14,6 +14,7 @@ const DELETERS: Readonly<Record<string, string>> = {
   'data/removal.ts': 'the copy that has verified a backup',
   'data/settle.ts': 'the unfinished copy of a move',
   'data/standby/conversion.ts': 'a pool with an unfinished copy',
+  'data/standby/giving-back.ts': 'an unfinished copy out of a pool that stays',
   'data/standby/pool-keeper.ts': 'the snapshots that the history thins',
   'data/standby/project-pool.ts': 'subvolumes that a snapshot has, bound volumes, and pools without data',
   'data/storage.ts': 'what its callers name',

@@ -99,7 +99,7 @@ async function freeNames(
 async function forget(
   { marks, storage }: DataHost,
   name: string,
-  { used, left, kept, copies, notes }: ProjectMarks,
+  { used, left, kept, copies, notes, proofs }: ProjectMarks,
   { remaining, outside }: Readonly<Record<'remaining' | 'outside', readonly DataPlace[]>>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -126,6 +126,11 @@ async function forget(
       ),
       ...notes.flatMap(({ id, pools }) =>
         pools === undefined && remaining.length === 0 ? (`note-${id}` as const) : [],
+      ),
+      ...proofs.flatMap(({ id }) =>
+        [...left, ...kept].some((mark) => mark.id === id && Object.values(mark.places).some(exists))
+          ? []
+          : (`proof-${id}` as const),
       ),
       'disks',
       'known',

@@ -1,7 +1,9 @@
 /* kill -9 in each step of a backup, a restore and a verification. */
+
 import type { Host } from '../../real/hosts/host.ts'
 import { PROJECTS_DIR } from '../lab.ts'
 import { killAgent } from '../projects/agents.ts'
+import { deleteUnproved } from '../projects/old-data.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { demand } from '../projects/vault.ts'
 import type { Scene } from '../scenes.ts'
@@ -145,5 +147,5 @@ function filesWith(host: Host, word: string): Promise<string> {
 async function deleteReplaced(host: Host, said: string): Promise<void> {
   const [listing] = /constellation projects data [\w-]+/.exec(said) ?? []
   if (listing === undefined) throw new Error(`nothing about the replaced data: ${said}`)
-  await host.must(`${listing} --delete replaced --yes`)
+  await deleteUnproved(host, listing)
 }

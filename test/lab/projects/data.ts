@@ -1,10 +1,12 @@
 /* A project with local data never starts without them, and a move loses none. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { nowMs } from '../machines/visitor.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { endNotifications, forgetPeak, killAgent, memory, receiveNotifications } from './agents.ts'
+import { deleteUnproved } from './old-data.ts'
 import type { ProjectSite } from './site.ts'
 import { demand, detail, fingerprint, inVault, runsOn, startByCompose } from './vault.ts'
 
@@ -152,6 +154,8 @@ async function move(site: ProjectSite, from: Host, to: Host, victim: Host | null
   const [listing] = /constellation projects data [\w-]+/.exec(text) ?? []
   if (listing === undefined) throw new Error(`nothing about the old data: ${text}`)
   await from.must(`${listing} --delete replaced --yes`)
+  // A source whose agent was killed during the move has no proof.
+  if (victim === from) await deleteUnproved(from, listing)
 }
 
 async function backUpAndRestore(site: ProjectSite, host: Host): Promise<void> {

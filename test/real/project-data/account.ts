@@ -10,7 +10,7 @@ import { safety } from '../../safety.ts'
 import { NEVER, type TestHost } from './hosts.ts'
 
 export function accountScenarios(t: Test, n1: TestHost): void {
-  t.test('replaced data are listed, and deleted only while nobody uses them', async (t) => {
+  t.test('old data are listed, and deleted only while nobody uses them', async (t) => {
     const [media, oldMedia] = [n1.folder('media'), n1.folder('media.replaced-r')]
     const record = await n1.deploy(
       projectOf('books', await shapeOf({ web: ['db:/a', 'more:/b', `${media}:/c`] })),
@@ -28,12 +28,17 @@ export function accountScenarios(t: Test, n1: TestHost): void {
     const entries = accountOf({ ...evidence, record, inventories })
     t.same(
       entries.map(({ state, keptBecause }) => [state, keptBecause === null]),
-      [...Array(3).fill(['live', false]), ...Array(2).fill(['replaced', true])],
+      [...Array(3).fill(['live', false]), ...Array(2).fill(['other', true])],
     )
     const [, db = '', , folder = '', volume = ''] = entries.map(({ id }) => id)
     const host = { ...n1, pools: { list: async () => [] } } as unknown as PoolHost
-    const remove = (id: string) =>
-      deleteReplaced(host, { keepers: new Map() } as never, { ...evidence, id }, NEVER)
+    const remove = (id: string, mayBeOther = true) =>
+      deleteReplaced(host, { keepers: new Map() } as never, { ...evidence, id, mayBeOther }, NEVER)
+    await t.rejects(
+      remove(folder, false),
+      /nothing proves/,
+      safety('what a restore has set aside is no copy'),
+    )
     await t.rejects(remove(db), /it has the current data/, safety('live data stay'))
     for (const project of ['other', 'books']) {
       const user = await n1.container(project, 'web', [`${oldMedia}/file:/a:ro`])

@@ -20,6 +20,36 @@ export const DataPlaceEntry = typed<AccountEntry>(
     bytes: nullable(Type.Integer({ description: 'On the disk; null if it was not counted in time' })),
     at: nullable(text('When it was replaced, or else first used; for a pool, its newest snapshot. ISO 8601')),
     usedBy: Type.Array(text('Another project, a container or a backup repository')),
+    otherBecause: Type.Optional(text('In the state other: why it does not count as replaced')),
+    contents: Type.Optional(
+      Type.Object(
+        {
+          modifiedAt: nullable(
+            text('The newest change of a file; null if it was not found in time. ISO 8601'),
+          ),
+          names: Type.Optional({
+            ...Names,
+            description: 'Its first entries, for a caller with project:write',
+          }),
+          nameCount: Type.Integer({ description: 'The entries of its top folder' }),
+        },
+        { description: 'Of an old volume or folder' },
+      ),
+    ),
+    inside: Type.Optional(
+      Type.Array(
+        Type.Object({
+          key: Type.String(),
+          name: nullable(
+            Type.Union([Type.Object({ volume: Type.String() }), Type.Object({ path: Type.String() })]),
+          ),
+          isGivenBack: Type.Optional(
+            Type.Literal(true, { description: 'A removal with volumes first copies it out of the pool' }),
+          ),
+        }),
+        { description: 'The volumes, folders and paths in a pool' },
+      ),
+    ),
     keptBecause: nullable(text('Why it may not be deleted by itself')),
     sparedBecause: nullable(text('Why a removal with volumes leaves it')),
     trashed: Type.Optional(

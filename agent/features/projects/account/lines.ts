@@ -1,4 +1,5 @@
 import type { AccountEntry } from '../../../../providers/projects/data/account/account.ts'
+import { contentsLines } from '../../../../providers/projects/data/account/summary.ts'
 import { placeText } from '../../../../providers/projects/data/places.ts'
 import { isGeneratedName } from '../../../../providers/projects/model/data-keys.ts'
 import { sizeText } from '../../../../runtime/text.ts'
@@ -6,6 +7,9 @@ import { lasting } from '../../../../runtime/words.ts'
 import { paragraphs, renderTable, section } from '../../../cli/table.ts'
 import type { DataAccount } from './answers.ts'
 import { trashTable } from './trash-lines.ts'
+
+/** Begins a line below a row of a `section`. */
+const BELOW = ' '.repeat(12)
 
 /** Describes the account of a project for people. */
 export function accountLines(account: DataAccount): readonly string[] {
@@ -19,15 +23,23 @@ export function accountLines(account: DataAccount): readonly string[] {
     each.at === null ? '-' : lasting(Math.max(0, Date.now() - Date.parse(each.at))),
     nameOf(each),
   ])
-  const remarks = places.flatMap(({ id, state, usedBy, keptBecause }) => {
-    if (state === 'replaced' || state === 'unsent')
-      return keptBecause === null ? [] : `${id} is kept, since ${keptBecause}.`
+  const remarks = places.flatMap((each) => {
+    const { id, state, usedBy, keptBecause, otherBecause } = each
+    const kept = keptBecause === null ? [] : [`${id} is kept, since ${keptBecause}.`]
+    if (state === 'other')
+      return [
+        `${id} is somebody's data, since ${otherBecause}.`,
+        ...[
+          ...contentsLines(each),
+          ...(kept.length > 0 ? [] : [`to delete it: ${deleteCommand(project, id)}`]),
+        ].map((line) => `  ${line}`),
+        ...kept,
+      ]
+    if (state === 'replaced' || state === 'unsent') return kept
     return usedBy.length === 0 ? [] : `${id} is also used by ${usedBy.join(' and ')}.`
   })
   const offer = places.some(isDisposable)
-    ? [
-        `To delete the replaced data that nothing needs: sudo constellation projects data ${project} --delete replaced`,
-      ]
+    ? [`To delete the replaced data that nothing needs: ${deleteCommand(project, 'replaced')}`]
     : []
   return paragraphs([
     renderTable(
@@ -40,19 +52,41 @@ export function accountLines(account: DataAccount): readonly string[] {
   ])
 }
 
-/** Lists places under a label, each with its state and size, or with the reason that `why` gives. */
+/**
+ * Lists places under a label, each with its state and size, or with the reason that `why` gives.
+ * @param below returns further lines for a place
+ */
 export function placeSection(
   label: string,
   places: readonly AccountEntry[],
   why: (entry: AccountEntry) => string | null = () => null,
+  below: (entry: AccountEntry) => readonly string[] = () => [],
 ): readonly string[] {
-  return section(
+  const lines = section(
     label,
-    places.map((each) => [
-      each.node,
-      nameOf(each),
-      why(each) ?? (each.bytes === null ? each.state : `${each.state}, ${sizeOf(each)}`),
-    ]),
+    places.map((each) => [each.node, nameOf(each), why(each) ?? stateOf(each)]),
+  )
+  return places.flatMap((each, at) => [lines[at] ?? '', ...below(each).map((line) => BELOW + line)])
+}
+
+/** Lists the places that a command deletes, each with what it holds. @param isRemoval as in `contentsLines` */
+export function doomedSection(places: readonly AccountEntry[], isRemoval = false): readonly string[] {
+  return placeSection('Deletes', places, undefined, (each) => [
+    ...contentsLines(each, isRemoval),
+    ...(each.otherBecause === undefined ? [] : [`it may be the only copy, since ${each.otherBecause}`]),
+  ])
+}
+
+/** Lists the old places that `--delete replaced` leaves, with the command for each that may go. */
+export function keptSection(project: string, places: readonly AccountEntry[]): readonly string[] {
+  return placeSection(
+    'Keeps',
+    places,
+    (each) => each.keptBecause ?? `${stateOf(each)}: ${each.otherBecause}`,
+    (each) => [
+      ...contentsLines(each),
+      ...(each.keptBecause === null ? [`to delete it: ${deleteCommand(project, each.id)}`] : []),
+    ],
   )
 }
 
@@ -60,9 +94,17 @@ export function silentLines(silent: readonly string[]): readonly string[] {
   return silent.map((node) => `${node} did not answer, or runs a release before 0.8.0, so it may have more.`)
 }
 
-/** Tells whether `--delete replaced` deletes a place. Unsent writes are deleted only by their id. */
+/** Tells whether `--delete replaced` deletes a place. Unsent writes and somebody's data are deleted only by their id. */
 export function isDisposable({ state, keptBecause }: AccountEntry): boolean {
   return state === 'replaced' && keptBecause === null
+}
+
+function deleteCommand(project: string, what: string): string {
+  return `sudo constellation projects data ${project} --delete ${what}`
+}
+
+function stateOf(entry: AccountEntry): string {
+  return entry.bytes === null ? entry.state : `${entry.state}, ${sizeOf(entry)}`
 }
 
 function nameOf({ place, key }: AccountEntry): string {

@@ -84,11 +84,16 @@ function onceEach(entries: readonly AccountEntry[]): readonly AccountEntry[] {
 export async function deletePlaceOf(
   context: AccountContext,
   project: string,
-  id: string,
+  { id, mustBeReplaced }: { readonly id: string; readonly mustBeReplaced: boolean },
   signal: AbortSignal,
 ): Promise<AccountEntry> {
   const { places, silent, evidence } = await takeAccount(context, project, { signal })
   const entry = places.find((each) => each.id === id)
+  if (entry !== undefined && mustBeReplaced && entry.state !== 'replaced')
+    throw new ProjectError(
+      'PRJ_REFUSED',
+      `${accountPlaceText(entry.place)} on ${entry.node} stays, since ${entry.otherBecause ?? `its state is ${entry.state}`}`,
+    )
   if (entry?.state === 'trash') return context.accounts.erase(project, entry, signal).then(() => entry)
   const basis = evidence.find(({ name }) => name === entry?.group)
   if (entry === undefined || basis === undefined) throw unknownId('place', project, silent)
@@ -98,7 +103,7 @@ export async function deletePlaceOf(
       `${accountPlaceText(entry.place)} on ${entry.node} stays, since ${entry.keptBecause}`,
     )
   const { record: _, ...answers } = basis
-  await context.accounts.delete(entry, { ...answers, id }, signal)
+  await context.accounts.delete(entry, { ...answers, id, mayBeOther: !mustBeReplaced }, signal)
   return entry
 }
 

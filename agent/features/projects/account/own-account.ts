@@ -1,4 +1,9 @@
 import { deleteReplaced } from '../../../../providers/projects/data/account/deletion.ts'
+import {
+  awaitProofs,
+  EXAMINE_MS,
+  examinePlaces,
+} from '../../../../providers/projects/data/account/examination.ts'
 import { inventoryOf } from '../../../../providers/projects/data/account/inventory.ts'
 import { mountRefusal, targetRefusal } from '../../../../providers/projects/data/account/repositories.ts'
 import { withSizes } from '../../../../providers/projects/data/account/sizes.ts'
@@ -75,9 +80,19 @@ export async function answerAccount(
       const { host } = pools()
       const take = async (name: string) => {
         signal.throwIfAborted()
-        const subject = { name, record: recordOn(store.projects.values.get(name), data.node) }
-        const inventory = await inventoryOf(host, subject, await poolsOf(host, name, signal), signal)
-        return question.isMeasured ? withSizes(host, inventory, signal) : inventory
+        const subjectNow = () => ({ name, record: recordOn(store.projects.values.get(name), data.node) })
+        await awaitProofs(host, subjectNow(), signal)
+        const subject = subjectNow()
+        const found = await inventoryOf(host, subject, await poolsOf(host, name, signal), signal)
+        const limits = { provingMs: EXAMINE_MS, othersMs: question.isMeasured ? EXAMINE_MS : 0 }
+        const [examined, sized] = await Promise.all([
+          examinePlaces(host, subject, found, limits, signal),
+          question.isMeasured ? withSizes(host, found, signal) : found,
+        ])
+        return {
+          ...found,
+          places: examined.map((each, at) => ({ ...each, bytes: sized.places[at]?.bytes ?? null })),
+        }
       }
       return inventories.run(() => inventoriesWithTrash(host, question, take, signal))
     }

@@ -1,4 +1,6 @@
+import type { AccountEntry } from '../../../../providers/projects/data/account/account.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
+import { badRequest } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
 import { knownCaller } from '../../../http/base/permissions.ts'
 import { firstParam } from '../../../http/base/query.ts'
@@ -34,7 +36,7 @@ export function addAccountRoutes(routes: Routes, context: ProjectsContext): void
       const sharers = (await operations()).sharersOf(context, project)
       return withoutVolumeOwners(request, sharers, {
         project,
-        places: [...places],
+        places: knownCaller(request).may('project:write') ? [...places] : places.map(withoutFileNames),
         silent: [...silent],
         withTrash: [...withTrash],
         mayBeStale,
@@ -46,6 +48,7 @@ export function addAccountRoutes(routes: Routes, context: ProjectsContext): void
     url: '/api/v1/projects/:name/data/:id',
     permission: 'project:write',
     summary: 'Put one place with old data into the trash, or delete one entry of the trash for good.',
+    query: query({ state: 'With the value replaced: only if the place is still proved to be a copy' }),
     responses: {
       200: { description: 'The place that was deleted', json: DataPlaceEntry },
       400: 'The name is wrong',
@@ -54,8 +57,11 @@ export function addAccountRoutes(routes: Routes, context: ProjectsContext): void
     },
     answer: answering(async (request, reply) => {
       const [project, id] = [projectName(request), String(fieldsOf(request.params).id)]
+      const state = firstParam(request.query, 'state') ?? null
+      if (state !== null && state !== 'replaced') throw badRequest('?state must be replaced')
       await refresh(context, leaderCall(reply))
-      return (await operations()).deletePlaceOf(context, project, id, clientSignal(reply))
+      const order = { id, mustBeReplaced: state !== null }
+      return (await operations()).deletePlaceOf(context, project, order, clientSignal(reply))
     }),
   })
   routes.add({
@@ -90,4 +96,12 @@ export function addAccountRoutes(routes: Routes, context: ProjectsContext): void
       return { projects: projects.filter(mayRead), silent }
     }),
   })
+}
+
+/** Listing the files of a project needs `project:write`. */
+function withoutFileNames(entry: AccountEntry): AccountEntry {
+  const { contents } = entry
+  return contents
+    ? { ...entry, contents: { modifiedAt: contents.modifiedAt, nameCount: contents.nameCount } }
+    : entry
 }

@@ -7,7 +7,7 @@ import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import { STALE_NOTE } from '../../../cli/table.ts'
 import { CHANGE_TIMEOUT_MS, call, hostRefusalOf, pathOf, refusalOf } from '../cli/calls.ts'
 import type { DataAccount, TrashProjects } from './answers.ts'
-import { accountLines, isDisposable, placeSection } from './lines.ts'
+import { accountLines, doomedSection, isDisposable, keptSection } from './lines.ts'
 import { fateLines, trashedLines, trashOf } from './trash-lines.ts'
 import { DELETE_MS, eraseEntries, recoverEntries } from './trash-run.ts'
 
@@ -65,20 +65,22 @@ export async function runData(io: CliIo, name: string | undefined, options: Data
     options.delete === 'replaced' ? account.places.filter(isDisposable) : [namedIn(account, options.delete)]
   const kept =
     options.delete === 'replaced'
-      ? account.places.filter((each) => each.state === 'replaced' && !chosen.includes(each))
+      ? account.places.filter((each) => ['replaced', 'other'].includes(each.state) && !chosen.includes(each))
       : []
-  const keptLines = placeSection('Keeps', kept, ({ keptBecause }) => keptBecause)
+  const keptLines = keptSection(name, kept)
   if (chosen.length > 0 && options.yes !== true) {
     const lines = [
       `This deletes old data of ${name}.`,
       ...fateLines(account, chosen),
-      ...placeSection('Deletes', chosen),
+      ...doomedSection(chosen),
       ...keptLines,
     ]
     await confirmByName(io, name, lines)
   }
-  for (const { id, node, place } of chosen) {
-    await call(api, pathOf(name, `data/${id}`), { method: 'DELETE', timeoutMs: DELETE_MS })
+  for (const { id, node, place, state } of chosen) {
+    // The user has agreed to the deletion of a copy, so the host must find that it still is one.
+    const query = { state: state === 'replaced' && state }
+    await call(api, pathOf(name, `data/${id}`), { method: 'DELETE', query, timeoutMs: DELETE_MS })
     if (options.json !== true) io.print(`Deleted ${accountPlaceText(place)} on ${node}.`)
   }
   const after = chosen.length > 0 ? await fetchAccountAfter(api, account) : null

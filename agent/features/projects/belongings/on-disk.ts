@@ -96,6 +96,7 @@ async function unusedData(
       : `data of "${project}" that no copy uses`,
     unsent: `writes of "${project}" that it had not sent before a takeover`,
     replaced: `older data of "${project}" that were set aside`,
+    other: `data of "${project}" that may exist nowhere else, and were left or set aside`,
     unused: `what "${project}" has used in place of excluded data`,
     trash: `deleted data of "${project}" in its trash`,
   }
@@ -111,6 +112,7 @@ async function unusedData(
     const steps = [
       isRemoved &&
         state !== 'replaced' &&
+        state !== 'other' &&
         state !== 'unused' &&
         state !== 'trash' &&
         `to move them, first deploy it again, with its folder in place of FOLDER: \`sudo constellation deploy FOLDER --name ${project}\``,

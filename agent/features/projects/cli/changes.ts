@@ -1,3 +1,4 @@
+import type { AccountEntry } from '../../../../providers/projects/data/account/account.ts'
 import { itemText, selectorOf } from '../../../../providers/projects/model/data-keys.ts'
 import { externalVolumeInPool } from '../../../../providers/projects/model/pool-contents.ts'
 import type { Placement } from '../../../../providers/projects/model/project.ts'
@@ -8,7 +9,7 @@ import { CliError } from '../../../cli/errors.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { confirmByName } from '../../../cli/setup/dialogue.ts'
 import { section } from '../../../cli/table.ts'
-import { placeSection, silentLines } from '../account/lines.ts'
+import { doomedSection, placeSection, silentLines } from '../account/lines.ts'
 import { fetchAccount, fetchAccountAfter } from '../account/run.ts'
 import { separationLines } from '../account/separation.ts'
 import { fateLines, trashedLines } from '../account/trash-lines.ts'
@@ -127,6 +128,7 @@ export async function runMove(io: CliIo, address: string, to: string, options: M
     await warnAndConfirm(io, address, options, [
       `${address} gives up its copy of the data that it has shared with a project on ${to}, and continues with that project's copy.`,
       'Its own copy is set aside, and nothing is merged. Its other data move along.',
+      `If it fails to start on ${to}, it does not move back, because the shared data stay there. Back it up first if you may need it elsewhere.`,
     ])
   if ((empty || existing) && options.yes !== true) {
     const project = await call<ProjectDetail>(await connect(options, io), pathOf(name))
@@ -162,14 +164,15 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const { volumes = false } = options
   const api = await connect(options, io)
   const detail = await call<ProjectDetail>(api, pathOf(name))
-  const included = volumes ? includedLines(detail) : []
+  const paths = volumes ? includedPaths(detail) : []
   // An agent of 0.7.0 has no account, and decides by itself what it deletes.
   const account = volumes ? await fetchAccount(api, name) : null
   const doomed = account?.places.filter(({ sparedBecause }) => sparedBecause === null)
+  const included = includedLines(paths, account?.places ?? [])
   const data =
     account && doomed
       ? [
-          ...placeSection('Deletes', doomed),
+          ...doomedSection(doomed, true),
           ...placeSection(
             'Spares',
             account.places.filter((each) => !doomed.includes(each) && each.state !== 'trash'),
@@ -182,7 +185,9 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
   const backups = `Its backups stay${unreadable ? `, but ${unreadable}` : ''}.`
   const warning = account
     ? [
-        `This deletes these data of ${name}, and the snapshots in its pools.`,
+        doomed?.length
+          ? `This deletes these data of ${name}, and the snapshots in its pools.`
+          : `This deletes none of the data of ${name}.`,
         ...fateLines(account, doomed ?? []),
         backups,
       ].join(' ')
@@ -206,24 +211,44 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
     account && options.detach !== true && options.json !== true && (await fetchAccountAfter(api, account))
   if (!account || !after) return
   const left = after.places.filter(
-    ({ id, node }) => doomed?.some((each) => each.id === id) && !after.silent.includes(node),
+    ({ id, node, state }) =>
+      (state === 'live' ? account.places : doomed)?.some((each) => each.id === id) &&
+      !after.silent.includes(node),
   )
+  const givenBack = after.places.filter(
+    ({ id, state }) => state !== 'trash' && !account.places.some((each) => each.id === id),
+  )
+  const whyLeft = ({ id, node, sparedBecause }: AccountEntry): string | null =>
+    sparedBecause ??
+    (doomed?.some((each) => each.id === id && each.inside?.some(({ isGivenBack }) => isGivenBack))
+      ? `your files could not be copied out of it; the log of ${node} says why`
+      : null)
   // While the removal goes on, a place that is still there may yet go.
   io.print([
-    ...(io.exitCode ? [] : placeSection('Stays', left, (each) => each.sparedBecause)),
+    ...(io.exitCode ? [] : placeSection('Stays', left, whyLeft)),
+    ...placeSection('Kept', givenBack, ({ state }) =>
+      state === 'other' ? 'copied out of the pool, since its name is not free' : 'copied out of the pool',
+    ),
     ...trashedLines(account, after),
   ])
 }
 
-/** Warns of the paths of the host that go with a pool. @throws ProjectError for an external volume, as the agent would after the question */
-function includedLines(project: ProjectDetail): readonly string[] {
+/** Returns the keys of the host's paths that a pool has. @throws ProjectError for an external volume, as the agent would after the question */
+function includedPaths(project: ProjectDetail): readonly string[] {
   const keys = (project.groups ?? [project]).flatMap(({ data }) =>
     data.flatMap(({ key, isIncluded }) => (isIncluded ? key : [])),
   )
   const volume = keys.find((key) => key.startsWith('volume:'))
   if (volume !== undefined) throw externalVolumeInPool(selectorOf(volume))
-  if (keys.length === 0) return []
-  const paths = keys.map((key) => JSON.stringify(selectorOf(key))).join(', ')
+  return keys
+}
+
+/** Warns of the paths whose holder has not said that it gives them back, because it is away or runs an earlier release. */
+function includedLines(keys: readonly string[], places: readonly AccountEntry[]): readonly string[] {
+  const givenBack = places.flatMap(({ inside = [] }) => inside.filter((each) => each.isGivenBack))
+  const lost = keys.filter((key) => !givenBack.some((each) => each.key === key))
+  if (lost.length === 0) return []
+  const paths = lost.map((key) => JSON.stringify(selectorOf(key))).join(', ')
   return [
     `warning: this deletes the files in ${paths}, which are in the pool. To keep them, first deploy with --no-standby.`,
   ]

@@ -3,7 +3,7 @@ import { poolBytesFor } from '../../../../providers/pools/pool.ts'
 import { itemText } from '../../../../providers/projects/model/data-keys.ts'
 import { addressOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
-import { excludedOf, lackedOn } from '../../../../providers/projects/model/pool-contents.ts'
+import { excludedOf, itemsText, lackedOn } from '../../../../providers/projects/model/pool-contents.ts'
 import { isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { isOnAll } from '../../../../providers/projects/model/record.ts'
@@ -101,8 +101,9 @@ function withoutStandby(change: DeployChange): SurvivalVerdict {
 }
 
 function releaseLines({ next, hosts }: DeployChange): string[] {
+  const pooled = Object.keys(next.homes[0]?.places ?? {}).map((key) => ({ key }))
   return [
-    'the pools on all hosts are then deleted, with all snapshots',
+    `the pools on all hosts are then deleted, with all snapshots${pooled.length > 0 ? ` of ${itemsText(pooled)}` : ''}`,
     'a host that has a trash keeps its pool there for seven days, so that room is not free yet',
     ...excludedOf(next).map(({ key }) => `moves and backups omit ${itemText(key)} until the next deploy`),
     ...(next.standby?.includes ?? []).map((path) =>

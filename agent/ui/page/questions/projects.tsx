@@ -1,3 +1,4 @@
+import { contentsLines, type DescribedPlace } from '../../../../providers/projects/data/account/summary.ts'
 import type { ProjectDetail, ProjectSummary, RecordDetail } from '../../../features/projects/api/answers.ts'
 import type { BackupTaskStatus } from '../../../features/projects/api/backups/answers.ts'
 import { type Api, ApiError, url } from '../data/api.ts'
@@ -212,9 +213,53 @@ export function remove(api: Api, { summary: { name }, data }: ProjectDetail): Qu
     async run(field) {
       if (![name, ''].includes(field('volumes')))
         throw new Error(`Type ${name}, or nothing. Nothing was removed.`)
-      await api.send(url`api/v1/projects/${name}?volumes=${field('volumes') === name}`, { method: 'DELETE' })
-      location.hash = '#/projects'
-      return `${name} is being removed.`
+      if (field('volumes') === '') return removed(api, name, url`volumes=false`)
+      return removeWithData(api, await api.get<DataAccount>(url`api/v1/projects/${name}/data?sizes=false`))
     },
   }
+}
+
+/** The part of the agent's `DataAccount` that a removal shows. That type needs the types of Node. */
+interface DataAccount {
+  readonly project: string
+  readonly places: readonly (DescribedPlace & {
+    readonly id: string
+    readonly node: string
+    readonly place: { volume: string } | { path: string } | { pool: string; snapshot?: string }
+    readonly sparedBecause: string | null
+  })[]
+  readonly silent: readonly string[]
+  readonly withTrash?: readonly string[]
+}
+
+/** Names each place and what it holds. Only the listed ones are deleted. */
+function removeWithData(api: Api, { project, places, silent, withTrash = [] }: DataAccount): Question {
+  const { doomed = [], spared = [] } = Object.groupBy(
+    places.filter(({ state }) => state !== 'trash'),
+    ({ sparedBecause }) => (sparedBecause === null ? 'doomed' : 'spared'),
+  )
+  const nameOf = ({ node, place }: DataAccount['places'][number]): string =>
+    `${node}: ${'pool' in place ? `the pool ${place.pool}${place.snapshot ? `, snapshot ${place.snapshot}` : ''}` : 'path' in place ? place.path : `the volume ${place.volume}`}`
+  const lines = [
+    ...doomed.flatMap((each) => [
+      `Deletes ${nameOf(each)} (${each.state}${withTrash.includes(each.node) ? '' : ', perhaps for good'})`,
+      ...contentsLines(each, true).map((line) => `  ${line}`),
+    ]),
+    ...spared.map((each) => `Spares ${nameOf(each)}, since ${each.sparedBecause}`),
+    ...silent.map((node) => `${node} did not answer, so it may have more.`),
+  ]
+  return {
+    title: `Remove ${project} with these data?`,
+    says: 'A host with a trash keeps them there for seven days, and they take their room until then. Backups stay.',
+    verb: 'Delete',
+    fields: <pre>{lines.join('\n')}</pre>,
+    // An empty list must not be taken for none, which would allow everything.
+    run: () => removed(api, project, url`volumes=true&places=${doomed.map(({ id }) => id).join() || 'none'}`),
+  }
+}
+
+async function removed(api: Api, name: string, query: string): Promise<string> {
+  await api.send(url`api/v1/projects/${name}?` + query, { method: 'DELETE' })
+  location.hash = '#/projects'
+  return `${name} is being removed.`
 }

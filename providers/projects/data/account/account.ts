@@ -2,6 +2,7 @@
  * The account of a project's data: which places exist on which host, which of them are live, and which may be deleted.
  *
  * - `inventory.ts` lists what one host has, and `users.ts` who else uses that. Neither decides anything.
+ * - `examination.ts` adds what the old places hold, and whether `proofs.ts` shows them to be mere copies.
  * - `sharing.ts` tells from the records which projects share data, also on a host that is away.
  * - `verdicts.ts` is the one pure function that judges the answers of all hosts against the records.
  * - `deletion.ts` deletes a replaced place, and `../removal.ts` the data of a removed project. Both look again on the host first.
@@ -10,9 +11,13 @@
 import { createHash } from 'node:crypto'
 import type { DataPlace } from '../../model/project.ts'
 import { placeText } from '../places.ts'
+import type { ContentsSummary, PooledItem } from './summary.ts'
 
 /** A volume, a path, a pool, or one snapshot in a pool. */
 export type AccountPlace = DataPlace | { readonly pool: string; readonly snapshot?: string }
+
+/** `unfinished`: there is a proof, but the place could not be read whole. `none`: this host has no proof that it was copied. */
+export type Proof = 'unchanged' | 'changed' | 'unfinished' | 'none'
 
 /** A place that a host has of a record. */
 export interface FoundPlace {
@@ -38,6 +43,13 @@ export interface FoundPlace {
   readonly isPerCopy?: true
   /** It is an absolute path on a file system that other hosts may mount too. */
   readonly mayBeShared?: true
+  /** The project had left only a blocker, a link or a mount under this name, and somebody has put data there. */
+  readonly isRefilled?: true
+  /** Of an old place that was examined. A host with an earlier release examines none. */
+  readonly proof?: Proof
+  readonly contents?: ContentsSummary
+  /** Of a pool and its snapshots. */
+  readonly inside?: readonly PooledItem[]
   /** Of a pool: the latest epoch of which it has data, and the epochs that it has a writable subvolume of. */
   readonly epochs?: { readonly newest: number; readonly live: readonly number[] }
 }
@@ -77,7 +89,8 @@ export const PLACE_STATES = [
 ] as const
 
 /** A place with its verdict. */
-export interface AccountEntry extends Pick<FoundPlace, 'place' | 'bytes' | 'at' | 'usedBy'> {
+export interface AccountEntry
+  extends Pick<FoundPlace, 'place' | 'bytes' | 'at' | 'usedBy' | 'contents' | 'inside'> {
   /** The same as long as the place exists. */
   readonly id: string
   readonly node: string
@@ -86,6 +99,8 @@ export interface AccountEntry extends Pick<FoundPlace, 'place' | 'bytes' | 'at' 
   /** Of its data item; `pool` for a pool and its snapshots. */
   readonly key: string
   readonly state: (typeof PLACE_STATES)[number]
+  /** Only in the state `other`: why it does not count as replaced. */
+  readonly otherBecause?: string
   /** Why it may not be deleted by itself; null if it may. */
   readonly keptBecause: string | null
   /** Why `remove --volumes` leaves it; null if that deletes it. */

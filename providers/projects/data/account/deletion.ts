@@ -5,23 +5,28 @@ import type { PoolHost } from '../standby/project-pool.ts'
 import type { Standbys } from '../standby/standbys.ts'
 import { trashPlace } from '../trash/places.ts'
 import { trashSnapshot } from '../trash/pools.ts'
-import { accountPlaceText, placeId } from './account.ts'
+import { accountPlaceText, type FoundPlace, placeId } from './account.ts'
+import { examinePlaces } from './examination.ts'
 import { inventoryOf } from './inventory.ts'
+import { WALK_MS } from './proofs.ts'
 import { accountOf, type Evidence } from './verdicts.ts'
 
 /** Asks a host to delete one of its places. It carries what the other hosts have answered. */
 export interface DeletionOrder extends Omit<Evidence, 'record'> {
   readonly id: string
+  /** The user has named this place knowing that it may be somebody's data. An earlier release never says that. */
+  readonly mayBeOther?: boolean
 }
 
 /**
- * Puts a place that is not needed into the trash. It first takes this host's inventory again, and judges that against the present record.
+ * Puts a place that is not needed into the trash. It first takes this host's inventory again, compares a replaced place
+ * with its proof, and judges both against the present record.
  * @throws ProjectError `PRJ_REFUSED`; PoolError, DockerError
  */
 export async function deleteReplaced(
   host: PoolHost,
   standbys: Pick<Standbys, 'keepers' | 'deleteSnapshot'>,
-  { id, ...evidence }: DeletionOrder,
+  { id, mayBeOther = false, ...evidence }: DeletionOrder,
   signal: AbortSignal,
 ): Promise<void> {
   const { name } = evidence
@@ -29,16 +34,20 @@ export async function deleteReplaced(
   const pools = await poolsOf(host, name, signal)
   const place = await host.marks.alone(name, async () => {
     const record = recordOn(host.records?.projects.values.get(name), host.node)
-    const own = await inventoryOf(host, { name, record }, pools, signal)
+    const found = await inventoryOf(host, { name, record }, pools, signal)
+    const only = ({ place }: FoundPlace): boolean => !mayBeOther && placeId(node, place) === id
+    const limits = { provingMs: WALK_MS, othersMs: 0, only }
+    const own = { ...found, places: await examinePlaces(host, { name, record }, found, limits, signal) }
     const inventories = [own, ...evidence.inventories.filter((each) => each.node !== node)]
     const entry = accountOf({ ...evidence, record, inventories }).find(
       (each) => each.id === id && each.node === node,
     )
     if (entry === undefined) return null
-    const { place, keptBecause } = entry
+    const { place, keptBecause, otherBecause } = entry
     const stays = (why: string) =>
       new ProjectError('PRJ_REFUSED', `${accountPlaceText(place)} stays, since ${why}`)
     if (keptBecause !== null) throw stays(keptBecause)
+    if (otherBecause !== undefined && !mayBeOther) throw stays(otherBecause)
     if ('pool' in place) return place
     const { keys = [] } = own.places.find((each) => placeId(node, each.place) === id) ?? {}
     const obstacle = await trashPlace(host, name, { place, keys, wasLive: false }, signal)

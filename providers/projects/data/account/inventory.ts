@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { distinct } from '../../../../runtime/json.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { splitKey } from '../../model/data-keys.ts'
 import { isPooled } from '../../model/pooled.ts'
@@ -10,9 +11,11 @@ import { isCeded, isExcludedPlace, type ProjectMarks, RESTORE_MARKS } from '../m
 import { isBound } from '../names/volumes.ts'
 import { holds, usualPlace } from '../places.ts'
 import { homeOf } from '../settle.ts'
+import { itemsInPool } from '../standby/giving-back.ts'
 import { readIndex } from '../standby/layout.ts'
 import type { ProjectPool } from '../standby/project-pool.ts'
 import type { FoundPlace, Inventory } from './account.ts'
+import { lookAtPlaces } from './contents.ts'
 import { type Subject, type Trace, tracesOf } from './traces.ts'
 import { allUsersOf, type PlaceUser, userText } from './users.ts'
 
@@ -38,7 +41,7 @@ export async function inventoryOf(
     restores: restores.filter((each) => each.project === name),
   })
   const plain = await plainPlaces(host, subject, traces, marks, signal)
-  const pooled = (await Promise.all(pools.map((pool) => poolPlaces(pool, signal)))).flat()
+  const pooled = (await Promise.all(pools.map((pool) => poolPlaces(pool, subject, marks, signal)))).flat()
   const home = record && isPooled(record) ? Object.values(homeOf(record, host.node)?.places ?? {}) : []
   const mountsOf = ({ place }: FoundPlace): readonly DataPlace[] => {
     if (!('pool' in place)) return [place]
@@ -89,12 +92,13 @@ async function plainPlaces(
     traces.flatMap(({ place }) => ('path' in place ? place.path : [])),
     signal,
   )
-  const existing = traces.filter(({ place }) => {
+  const present = traces.filter(({ place }) => {
     if ('path' in place)
       return paths.has(place.path) && pathBelow(posix.join(dataDir, '.pools'), place.path) === null
     const volume = volumeOf(place)
     return volume !== undefined && !isBound(volume)
   })
+  const existing = await withoutMereNames(host, present, signal)
   const items = (record?.versions ?? []).flatMap(({ shape }) => shape.data)
   const isForeign = (key: string): boolean =>
     used?.foreign.includes(key) ||
@@ -167,20 +171,57 @@ async function plainPlaces(
   })
 }
 
-async function poolPlaces(pool: ProjectPool, signal: AbortSignal): Promise<readonly FoundPlace[]> {
+/** Keeps a name that the project has left only if it has data of its own again, and is no way to one of the other places. */
+async function withoutMereNames(
+  host: DataHost,
+  traces: readonly Trace[],
+  signal: AbortSignal,
+): Promise<readonly Trace[]> {
+  const known = traces.filter(({ isRefilled }) => !isRefilled)
+  const names = distinct(traces).filter(
+    ({ isRefilled, place }) =>
+      isRefilled && !known.some((each) => holds(each.place, place) || holds(place, each.place)),
+  )
+  if (names.length === 0) return known
+  const found = await lookAtPlaces(
+    host,
+    [...known, ...names].map(({ place }) => place),
+    { limitMs: 0 },
+    signal,
+  )
+  const identities = found.slice(0, known.length).map((each) => each?.identity)
+  const isRefilled = (_: Trace, at: number): boolean => {
+    const contents = found[known.length + at]
+    return contents?.hasData === true && !identities.includes(contents.identity)
+  }
+  return [...known, ...names.filter(isRefilled)]
+}
+
+async function poolPlaces(
+  pool: ProjectPool,
+  { record }: Subject,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<readonly FoundPlace[]> {
   const { live, newestEpoch: newest, snapshots } = await pool.alone(signal, () => pool)
   if (!pool.exists) return []
   const copy = pool.bestCopy({})
   const subvolume = live.includes(newest) ? `live-${newest}` : copy && `snapshots/${copy.name}`
   const keys = subvolume === undefined ? [] : Object.keys(await readIndex(pool, subvolume, signal))
+  const inside = itemsInPool(pool.host, record, { pool: pool.name, keys }, marks)
   const found = (place: FoundPlace['place'], atMs: number | undefined): FoundPlace => ({
     ...{ place, keys, role: 'current', bytes: null, usedBy: [] },
     at: atMs === undefined ? null : new Date(atMs).toISOString(),
   })
   return [
-    { ...found({ pool: pool.name }, snapshots.at(-1)?.atMs), epochs: { newest, live } },
+    { ...found({ pool: pool.name }, snapshots.at(-1)?.atMs), epochs: { newest, live }, inside },
     ...snapshots.flatMap(({ kind, name, atMs }) =>
-      kind === 'unsent' ? found({ pool: pool.name, snapshot: name }, atMs) : [],
+      kind === 'unsent'
+        ? {
+            ...found({ pool: pool.name, snapshot: name }, atMs),
+            inside: inside.map(({ key, name }) => ({ key, name })),
+          }
+        : [],
     ),
   ]
 }

@@ -8,19 +8,22 @@
  * Whatever interrupts this leaves a place without a proof, which is then somebody's data.
  */
 
+import { posix } from 'node:path'
+import type { Pool } from '../../../pools/pool.ts'
 import type { PlaceContents } from '../../../restic/helper/contents.ts'
 import type { DataPlace, Move, Project } from '../../model/project.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
 import type { Copying, ProjectMarks, ProofMark } from '../marks.ts'
 import { holds } from '../places.ts'
+import type { Proof } from './account.ts'
 import { lookAtPlaces } from './contents.ts'
-
-/** `unfinished`: there is a proof, but the place could not be read whole. `none`: this host has no proof that it was copied. */
-export type Proof = 'unchanged' | 'changed' | 'unfinished' | 'none'
 
 /** For a walk that nobody waits for, or that precedes a deletion. */
 export const WALK_MS = 20 * 60_000
+
+/** Of one project. A move that ends with a removal leaves its note behind. */
+const COPYINGS_MAX = 4
 
 /** A time server corrects a clock by less than this between a last pass and its proof. */
 const CLOCK_STEP_MS = 1_000
@@ -38,6 +41,30 @@ export function proofOf(
   if (digest === undefined) return 'none'
   if (digest !== null && contents.digest === null) return 'unfinished'
   return digest !== null && digest === contents.digest ? 'unchanged' : 'changed'
+}
+
+/** As `proofOf`, for the live data of a pool and any conversion out of it. */
+export function proofOfPool(marks: Pick<ProjectMarks, 'proofs'>, contents: PlaceContents | null): Proof {
+  return marks.proofs.map(({ id }) => proofOf(marks, id, contents)).find((each) => each !== 'none') ?? 'none'
+}
+
+/** Returns the folder with the writable data of an epoch of a pool. */
+export function livePlaceOf({ path }: Pick<Pool, 'path'>, epoch: number): DataPlace {
+  return { path: posix.join(path, `live-${epoch}`) }
+}
+
+/** Tells whether somebody has written to a pool after a conversion had copied its data out. @throws DockerError, ResticError, ProjectError */
+export async function isWrittenSinceCopy(
+  host: DataHost,
+  project: Project,
+  live: DataPlace,
+  signal: AbortSignal,
+): Promise<boolean> {
+  await writeProofs(host, project, signal)
+  const marks = await host.marks.read(project.name, signal)
+  if (marks.proofs.length === 0) return false
+  const [contents = null] = await lookAtPlaces(host, [live], { limitMs: WALK_MS }, signal)
+  return proofOfPool(marks, contents) === 'changed'
 }
 
 /** Notes the places that a move is about to copy. Call it while the project runs. It rejects only at the signal. */
@@ -61,7 +88,7 @@ export async function noteSources(
   const { copyings } = host.marks
   const earlier = copyings.get(project) ?? []
   if (!earlier.some((each) => each.id === id && each.lastPass))
-    copyings.set(project, [...earlier.filter((each) => each.id !== id), { id, sources }])
+    copyings.set(project, [...earlier.filter((each) => each.id !== id), { id, sources }].slice(-COPYINGS_MAX))
 }
 
 /** Notes that the project has stopped, and its last changes are about to be copied. The first call counts, since a retry may copy nothing. */

@@ -13,7 +13,7 @@ export interface Subject {
 }
 
 /** A place that a mark or the record names. It may not exist. */
-export interface Trace extends Pick<FoundPlace, 'role' | 'at' | 'replacedBy'> {
+export interface Trace extends Pick<FoundPlace, 'role' | 'at' | 'replacedBy' | 'isRefilled'> {
   readonly key: string
   readonly place: DataPlace
 }
@@ -70,6 +70,10 @@ export function tracesOf(host: DataHost, { name, record }: Subject, marks: Proje
   const ofCompose = (record?.versions ?? [])
     .flatMap(({ shape }) => shape.data)
     .filter(({ scope, volume }) => volume && (scope === 'disposable' || volume.hasDriver))
+  const vacated = [
+    ...marks.kept.map(({ names }) => names),
+    ...[...marks.renamed, marks.shown].map((each) => each?.places),
+  ]
   return [
     ...current,
     ...marks.copies.flatMap(({ id, places, isEqual }) =>
@@ -91,5 +95,6 @@ export function tracesOf(host: DataHost, { name, record }: Subject, marks: Proje
     ...ofCompose.flatMap((item) =>
       traces({ [item.key]: usualPlace(name, item, host.dataDir()) }, { role: 'scratch', at: null }),
     ),
+    ...vacated.flatMap((names) => traces(names, { role: 'stale', at: null, isRefilled: true })),
   ]
 }

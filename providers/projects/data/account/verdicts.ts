@@ -5,7 +5,14 @@ import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../model/pooled.
 import type { Project } from '../../model/project.ts'
 import { isRemoved, recordOn } from '../../model/record.ts'
 import { holds } from '../places.ts'
-import { type AccountEntry, type FoundPlace, type Inventory, PLACE_STATES, placeId } from './account.ts'
+import {
+  type AccountEntry,
+  type FoundPlace,
+  type Inventory,
+  PLACE_STATES,
+  type Proof,
+  placeId,
+} from './account.ts'
 
 /** All that is known about the data of one record. */
 export interface Evidence {
@@ -23,27 +30,42 @@ export interface Evidence {
 type Placed = FoundPlace & { readonly node: string }
 type State = AccountEntry['state']
 
+const UNPROVED: Readonly<Partial<Record<Proof, string>>> = {
+  none: 'nothing proves that its files were copied',
+  changed: 'it has changed since it was copied',
+  unfinished: 'it could not be compared with its copy in time',
+}
+const REFILLED = 'somebody has put it under a name that the project had left'
+
 /** Decides the state of each place of a record, and whether it may be deleted. In doubt a place is kept. */
 export function accountOf(evidence: Evidence): readonly AccountEntry[] {
   const { name, inventories } = evidence
   const found = inventories.flatMap(({ node, places }) => places.map((each) => ({ ...each, node })))
   const all = [...found, ...recordedOnSilent(evidence)]
-  const states = new Map(all.map((each) => [each, stateOf(each, all, evidence)]))
+  const states = new Map(all.map((each) => [each, provedState(each, stateOf(each, all, evidence))]))
   const current = found.filter((each) => states.get(each) === 'live' && isConfirmed(each, evidence))
   const entries = all.map((each): AccountEntry => {
-    const { node, place, keys, bytes, at, usedBy, foreignBecause, isOutside } = each
+    const { node, place, keys, bytes, at, usedBy, foreignBecause, isOutside, isRefilled, contents } = each
     const state = states.get(each) as State
     const inUse =
       usedBy.length > 0 ? `${usedBy.join(' and ')} ${usedBy.length > 1 ? 'use' : 'uses'} it` : undefined
     const whole =
       all.find((other) => other.node === node && other.epochs && poolOf(other) === poolOf(each)) ?? each
     const outside = isOutside && 'it lies outside of the folders that Constellation manages'
+    const refilled = isRefilled && state === 'other' && REFILLED
+    // A host with an earlier release tells only the keys.
+    const inside = 'pool' in place && (each.inside ?? keys.map((key) => ({ key, name: null })))
     return {
       ...{ id: placeId(node, place), node, group: name, key: 'pool' in place ? 'pool' : (keys[0] ?? '') },
       ...{ place, state, bytes, at, usedBy },
+      ...(state === 'other' && { otherBecause: refilled || UNPROVED[each.proof ?? 'none'] }),
+      ...(contents && { contents }),
+      ...(inside && { inside }),
       keptBecause: inUse ?? foreignBecause ?? whyNeeded(each, state, { all, current }, evidence),
       sparedBecause:
-        inUse ?? foreignBecause ?? (outside || (whole.usedBy.length > 0 ? 'its pool is in use' : null)),
+        inUse ??
+        foreignBecause ??
+        (outside || refilled || (whole.usedBy.length > 0 ? 'its pool is in use' : null)),
     }
   })
   const rank = ({ state }: AccountEntry): number => PLACE_STATES.indexOf(state)
@@ -57,7 +79,12 @@ function recordedOnSilent({ record, silent }: Evidence): readonly Placed[] {
   if (isPooled(record))
     return [dataHolderOf(record), ...replicasOf(record)]
       .filter((node) => silent.includes(node))
-      .map((node) => ({ ...unseen, node, place: { pool: record.standby.pool }, keys: [] }))
+      .map((node) => ({
+        ...unseen,
+        node,
+        place: { pool: record.standby.pool },
+        keys: Object.keys(record.homes[0]?.places ?? {}),
+      }))
   const items = record.versions.flatMap(({ shape }) => shape.data)
   return [...record.homes, ...(record.formerHomes ?? [])]
     .filter(({ node }) => silent.includes(node))
@@ -70,6 +97,11 @@ function recordedOnSilent({ record, silent }: Evidence): readonly Placed[] {
         }),
       })),
     )
+}
+
+/** The records tell only that the project has gone on without a place. That its files exist elsewhere takes a proof. */
+function provedState({ proof }: Placed, state: State): State {
+  return state === 'replaced' && proof !== 'unchanged' ? 'other' : state
 }
 
 function stateOf(found: Placed, all: readonly Placed[], evidence: Evidence): State {

@@ -9,6 +9,7 @@ import type { Move, Project } from '../../model/project.ts'
 import { recordOn } from '../../model/record.ts'
 import type { ProjectStore } from '../../model/store.ts'
 import { isRestoredAway } from '../account/notes.ts'
+import { writeProofs } from '../account/proofs.ts'
 import type { DataHost } from '../data-host.ts'
 import { keptElsewhere } from '../names/leftovers.ts'
 import { updateMarks } from '../settle.ts'
@@ -131,7 +132,10 @@ export class Mover {
         await store.refresh(callOf(signal))
         const latest = recordOn(store.projects.values.get(name), host.node)
         if (move && step) await this.#takeStep(project, move, step, signal)
-        else if (latest) await host.marks.alone(name, () => updateMarks(host, latest, signal))
+        else if (latest) {
+          await host.marks.alone(name, () => updateMarks(host, latest, signal))
+          if (latest.move === null) await writeProofs(host, latest, signal)
+        }
         return
       } catch (err) {
         if (attempt === ATTEMPTS_MIN) host.log.warn({ err, project: name }, `a move of "${name}" has to wait`)

@@ -8,6 +8,8 @@ import { resultOf } from '../../../helpers/exchange.ts'
 import { splitKey } from '../../model/data-keys.ts'
 import type { Move, Project } from '../../model/project.ts'
 import type { ProjectStore } from '../../model/store.ts'
+import { TRASH_HINT } from '../../model/trash.ts'
+import { noteLastPass, noteSources } from '../account/proofs.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
 import { immovableRemedy, requireMovablePlaces } from '../immovable.ts'
@@ -83,6 +85,7 @@ export class MoveSource {
     const parts = isKnown ? known.parts : await partsOf(this.#host, project, move, signal)
     if (request.kind === 'list') this.#listed.set(project.name, { id: move.id, parts })
     await demandRest(this.#host, project.name, parts, isLive(request), signal)
+    if (request.kind === 'list') noteLastPass(this.#host, project.name, move)
     const survey = () => resultOf(this.#callHelper(request, parts, { method: 'survey' }, signal))
     if (request.kind === 'survey') return (await survey()) as readonly Example[]
     if (request.kind === 'measure') {
@@ -91,6 +94,8 @@ export class MoveSource {
       if (!request.takesMetadata && parts.some(({ hasMetadata }) => hasMetadata))
         requireAccepted(move, (await surveyed(move, survey)) ?? [], `${move.to} has a release before 0.8.0`)
       await this.#requireRoomForMark(project.name, signal)
+      const outermost = parts.flatMap(({ place, within }) => (within === null ? place : []))
+      await noteSources(this.#host, project.name, move, outermost, signal)
       return this.#measured(parts, signal)
     }
     if (request.kind === 'list') return parts
@@ -141,7 +146,7 @@ export class MoveSource {
         .catch((error) => {
           if (!/no space left|quota exceeded/i.test(messageOf(error))) throw error
           throw refusal(
-            `the disk with ${JSON.stringify(dataDir())} on ${node} is full, and a move must write a note there; free a megabyte, and move again`,
+            `the disk with ${JSON.stringify(dataDir())} on ${node} is full, and a move must write a note there; free a megabyte, and move again (${TRASH_HINT})`,
           )
         })
     })

@@ -4,7 +4,9 @@ import { compareText, sizeText } from '../../../../runtime/text.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import type { CopyOrder } from '../../../pools/pool.ts'
 import { itemText } from '../../model/data-keys.ts'
+import { epochOf } from '../../model/pooled.ts'
 import type { DataPlace } from '../../model/project.ts'
+import { livePlaceOf, noteLastPass, noteSources } from '../account/proofs.ts'
 import { requirePoolUnused } from '../account/users.ts'
 import { syncDisks } from '../file-systems.ts'
 import { poolOutcome, requireMovablePlaces } from '../immovable.ts'
@@ -54,6 +56,15 @@ export function conversionIntoPool(attempt: PoolMoveAttempt): MoveSteps {
         host,
         copies.map(({ place }) => place),
         poolOutcome,
+        signal,
+      )
+    if (isFinal) noteLastPass(host, project.name, move)
+    else
+      await noteSources(
+        host,
+        project.name,
+        move,
+        copies.map(({ place }) => place),
         signal,
       )
     await pool.alone(signal, async () => {
@@ -148,6 +159,8 @@ export function conversionOutOfPool(attempt: PoolMoveAttempt): MoveSteps {
     if (isFinal) await pool.requireNoWriter(signal)
     else await requirePoolUnused(pool.host, project, 'take-away', signal)
     await requireMovablePool(pool, project, signal)
+    if (isFinal) noteLastPass(pool.host, name, move)
+    else await noteSources(pool.host, name, move, [livePlaceOf(pool.files, epochOf(project))], signal)
     const index = Object.entries(await readIndex(pool, 'live', signal))
     // A volume that has had several keys stays one volume.
     const placeOf = (path: string): DataPlace =>

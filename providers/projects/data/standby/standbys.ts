@@ -11,6 +11,7 @@ import type { Project } from '../../model/project.ts'
 import type { PoolReport } from '../../model/standby.ts'
 import type { ProjectStore } from '../../model/store.ts'
 import { notePools } from '../account/notes.ts'
+import { isWrittenSinceCopy, livePlaceOf } from '../account/proofs.ts'
 import { requireUnused, usersOf, userText } from '../account/users.ts'
 import { refusal } from '../move/parts.ts'
 import type { MoveSteps } from '../move/steps.ts'
@@ -21,6 +22,7 @@ import { isListed } from '../removal.ts'
 import { trashSnapshot } from '../trash/pools.ts'
 import type { PoolMoveAttempt } from './attempt.ts'
 import { poolsOf } from './found-pools.ts'
+import { giveBack } from './giving-back.ts'
 import { HolderSockets, type HostDialer } from './holder-sockets.ts'
 import { deliver, lastSnapshotOf, type StandbyContact } from './last-writes.ts'
 import {
@@ -176,7 +178,10 @@ export class Standbys {
     return POOL_STEPS[kind]({ ...attempt, keeper: this.keeperOf(attempt.project) })
   }
 
-  /** Deletes the confirmed pools of a project that is removed with its data, unless another uses them. @throws ProjectError, PoolError, DockerError */
+  /**
+   * Deletes the confirmed pools of a project that is removed with its data. A pool stays if another uses it, or if the user's own files in
+   * it cannot be given back. @throws ProjectError, PoolError, DockerError
+   */
   async remove(project: Project, signal: AbortSignal): Promise<void> {
     const [{ name }, { node, log }] = [project, this.#host]
     await this.keepers.get(name)?.stop()
@@ -184,7 +189,10 @@ export class Standbys {
       if (!isListed(project, node, { pool: pool.name })) continue
       const [user] = await usersOf(this.#host, name, [{ path: pool.files.path }], signal)
       const wasLive = pool.name === project.standby?.pool && dataHolderOf(project) === node
-      if (user === undefined) await pool.alone(signal, () => pool.delete(signal, wasLive))
+      if (user === undefined)
+        await pool.alone(signal, async () => {
+          if (!wasLive || (await giveBack(pool, project, signal))) await pool.delete(signal, wasLive)
+        })
       else log.warn({ project: name }, `the pool "${pool.name}" stays, since ${userText(user)} uses it`)
     }
   }
@@ -193,9 +201,9 @@ export class Standbys {
    * Deletes the pools that a project has given up, except those with writes that no other host has had.
    * @throws ProjectError, PoolError, DockerError
    */
-  async dropRetired({ name, retiredPools = [] }: Project, signal: AbortSignal): Promise<void> {
-    for (const { pool, epoch } of retiredPools)
-      await this.#dropping.run(() => this.#drop(name, pool, epoch, signal))
+  async dropRetired(project: Project, signal: AbortSignal): Promise<void> {
+    for (const { pool, epoch } of project.retiredPools ?? [])
+      await this.#dropping.run(() => this.#drop(project, pool, epoch, signal))
   }
 
   /** Puts a snapshot into the trash for a user. @throws ProjectError `PRJ_REFUSED` if the snapshot is in use; PoolError */
@@ -326,18 +334,22 @@ export class Standbys {
     return Number.POSITIVE_INFINITY
   }
 
-  async #drop(project: string, name: string, epoch: number, signal: AbortSignal): Promise<void> {
+  async #drop(project: Project, name: string, epoch: number, signal: AbortSignal): Promise<void> {
     if (this.#swept.has(name)) return
     const pool = new ProjectPool(name, this.#host)
     await pool.alone(signal, async () => {
       const isUnique =
-        pool.newestEpoch > epoch || pool.unsent.length > 0 || pool.live.some((each) => each !== epoch)
+        pool.newestEpoch > epoch ||
+        pool.unsent.length > 0 ||
+        pool.live.some((each) => each !== epoch) ||
+        (pool.live.includes(epoch) &&
+          (await isWrittenSinceCopy(this.#host, project, livePlaceOf(pool.files, epoch), signal)))
       if (!isUnique) return pool.delete(signal)
       this.#host.log.warn(
         { pool: name, path: pool.files.path },
         'a pool that is no longer used stays, because it has unsent writes',
       )
-      if (pool.newestEpoch <= epoch) await notePools(this.#host, project, [name], signal)
+      if (pool.newestEpoch <= epoch) await notePools(this.#host, project.name, [name], signal)
     })
     this.#swept.add(name)
   }

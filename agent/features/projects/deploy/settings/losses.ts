@@ -6,6 +6,7 @@ import {
 } from '../../../../../providers/projects/domains/claims.ts'
 import { bindingsOf } from '../../../../../providers/projects/domains/publishing.ts'
 import { addressOf } from '../../../../../providers/projects/model/groups.ts'
+import { itemsText } from '../../../../../providers/projects/model/pool-contents.ts'
 import { isPooled } from '../../../../../providers/projects/model/pooled.ts'
 import type { Home } from '../../../../../providers/projects/model/project.ts'
 import { isOnAll } from '../../../../../providers/projects/model/record.ts'
@@ -69,6 +70,7 @@ function lostData(
     message,
   })
   const left = old?.standby?.node
+  const pooled = Object.keys(next.homes[0]?.places ?? {}).map((key) => ({ key }))
   if (standby.leavesSnapshots && next.standby?.node !== left)
     return [
       loss('standby', `the standby of ${name} moves, which deletes the snapshots that only ${left} has`),
@@ -76,7 +78,12 @@ function lostData(
   if (isPooled(next))
     return next.standby.isWanted || old?.standby?.isWanted === false
       ? []
-      : [loss('standby', `the standby's copy and all snapshots of ${name} are deleted`)]
+      : [
+          loss(
+            'standby',
+            `the standby's copy and all snapshots of ${name} are deleted, with the earlier states of ${itemsText(pooled)}`,
+          ),
+        ]
   const before = old?.homes.length ? old.homes : (survey?.homes ?? [])
   if (before.length === 0 || next.homes.length === 0) return []
   if (isOnAll(next.placement))

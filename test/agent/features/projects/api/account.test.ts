@@ -5,7 +5,8 @@ import { takeAccount } from '../../../../../agent/features/projects/account/oper
 import type { FoundPlace } from '../../../../../providers/projects/data/account/account.ts'
 import { safety } from '../../../../safety.ts'
 import { clusterWithTargets } from '../backups/cluster-with-targets.ts'
-import { requestOf, WITH_DB } from './server.ts'
+import { peopleOf } from './people.ts'
+import { projectServer, requestOf, WITH_DB } from './server.ts'
 
 const DB = { volume: 'shop_db' }
 const from = { address: 'n3', password: 'right' }
@@ -25,13 +26,34 @@ async function setUp(t: Test) {
   return { ...server, account, live, stale }
 }
 
-t.test('only a replaced place is deleted', async (t) => {
+t.test('only an old place is deleted', async (t) => {
   const { root, world, account, live, stale } = await setUp(t)
   t.ok(Check(DataAccount, account))
   const codes = []
   for (const id of [live, 'other', stale])
     codes.push((await root(`DELETE /api/v1/projects/shop/data/${id}`)).statusCode)
   t.same([codes, world.deleted], [[422, 404, 200], [stale]], safety('the live data stay'))
+})
+
+t.test('a place without a proof is not deleted as replaced', async (t) => {
+  const { root, world, stale } = await setUp(t)
+  const codes = []
+  for (const state of ['replaced', 'live'])
+    codes.push((await root(`DELETE /api/v1/projects/shop/data/${stale}?state=${state}`)).statusCode)
+  t.same([codes, world.deleted], [[422, 400], []], safety("somebody's data stay"))
+})
+
+t.test('only those who may list the files of a project see their names', async (t) => {
+  const server = await projectServer(t)
+  const contents = { modifiedAt: null, names: ['salaries.ods'], nameCount: 1 }
+  const places = [{ place: DB, keys: ['volume:db'], role: 'stale', at: null, bytes: 1, usedBy: [], contents }]
+  const inventory = { node: 'n1', record: 'shop', hasMarks: true, replacedPools: [], exclusions: [], places }
+  server.world.account = { inventories: [inventory], silent: [] }
+  const seenBy = async (caller: typeof server.root) =>
+    (await caller('GET /api/v1/projects/shop/data')).json().places[0].contents
+  t.same(await seenBy(server.root), contents)
+  const operator = await (await peopleOf(server))('project shop operate')
+  t.same(await seenBy(operator), { modifiedAt: null, nameCount: 1 })
 })
 
 t.test('a volume that two groups name is listed once, for the group that needs it most', async (t) => {

@@ -296,6 +296,56 @@ t.test('data are given up only with --yes, or by who types the name', async (t) 
   t.match(out, 'Keeps:    n1  shop_db')
 })
 
+t.test("somebody's data and the inside of a pool are named before they are deleted", async (t) => {
+  const common = { node: 'n1', group: 'shop', bytes: 3000, at: null, usedBy: [], sparedBecause: null }
+  const modifiedAt = new Date(Date.now() - 3 * 3_600_000).toISOString()
+  const places = [
+    {
+      ...{
+        ...common,
+        id: 'p',
+        key: 'pool',
+        place: { pool: 'shop.main.a' },
+        state: 'live',
+        keptBecause: 'live',
+      },
+      inside: [
+        { key: 'volume:db', name: { volume: 'shop_db' } },
+        { key: 'folder:data', name: null },
+        { key: 'path:/srv/media', name: { path: '/srv/media' }, isGivenBack: true },
+      ],
+    },
+    {
+      ...{
+        ...common,
+        id: 'o',
+        key: 'volume:db',
+        place: { volume: 'shop_old' },
+        state: 'other',
+        keptBecause: null,
+      },
+      otherBecause: 'it has changed since it was copied',
+      contents: { modifiedAt, names: ['base/', 'a\u001b[2J\u202e'], nameCount: 9 },
+    },
+  ]
+  const script = {
+    'GET projects/shop': [shop()],
+    'GET projects/shop/data': [{ project: 'shop', places, silent: [], mayBeStale: false }],
+    'DELETE projects/shop/data/o': [places[1]],
+  }
+  const facts = /last changed 3 h.* ago; it has "base\/", "a\\u001b\[2J\?" and 7 more/
+  t.match((await run('projects data shop', script)).out, facts)
+  const all = await run('projects data shop --delete replaced --yes', script)
+  t.same(all.writes, [], safety('they are no copy'))
+  t.match(all.out, /Keeps: +n1 +shop_old +other, 3 kB: it has changed.*projects data shop --delete o$/ms)
+  t.match(await run('projects data shop --delete o', script), { code: 64, err: facts, writes: [] })
+  t.match((await run('projects data shop --delete o --yes', script)).writes, [{ line: /data\/o$/ }])
+  t.match(
+    (await run('projects remove shop --volumes', script)).err,
+    /shop.main.a .*\n +with the volume "shop_db", ".\/data"\n +but first gives back "\/srv\/media"\n.*shop_old/,
+  )
+})
+
 t.test('what is deleted is what the account has listed', async (t) => {
   const entry = (id: string, more: object) => ({
     ...{ id, node: 'n1', group: 'shop', key: 'volume:db', place: { volume: `shop_${id}` } },
@@ -338,7 +388,7 @@ t.test('what is deleted is what the account has listed', async (t) => {
   const { writes } = await run('projects data shop --delete replaced --yes', script)
   t.same(
     writes.map(({ line }) => line),
-    ['DELETE projects/shop/data/b'],
+    ['DELETE projects/shop/data/b?state=replaced'],
     safety('only what nothing needs'),
   )
   for (const [words, code] of Object.entries({ b: 64, 'a --yes': 1, 'c --yes': 1, '.. --yes': 1 }))

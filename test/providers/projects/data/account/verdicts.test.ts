@@ -35,7 +35,7 @@ t.test(
   'old data may be deleted only while a host confirms newer ones, and nothing else needs them',
   async (t) => {
     const stale = (more: Partial<FoundPlace> = {}) =>
-      on('n1', [found({ role: 'stale', replacedBy: 'm1', ...more })])
+      on('n1', [found({ role: 'stale', replacedBy: 'm1', proof: 'unchanged', ...more })])
     const live = on('n2', [found()])
     for (const record of [SHOP, undefined])
       t.same(states(account([stale(), live], { record })), ['n2 live', 'n1 replaced free'])
@@ -61,11 +61,35 @@ t.test(
   },
 )
 
-t.test('data that no mark calls stale are replaced only if a user has chosen others since', async (t) => {
+t.test('an old place is replaced only with a proof that still holds', async (t) => {
+  const old = (more: Partial<FoundPlace>) =>
+    account([on('n1', [found({ role: 'stale', replacedBy: 'm1', ...more })]), on('n2', [found()])])[1]
+  t.match(old({ proof: 'unchanged' }), { state: 'replaced', otherBecause: undefined })
+  for (const [more, otherBecause] of [
+    [{}, /nothing proves/],
+    [{ proof: 'none' }, /nothing proves/],
+    [{ proof: 'changed' }, /has changed/],
+    [{ proof: 'unfinished' }, /in time/],
+  ] as const)
+    t.match(old(more), { state: 'other', otherBecause, keptBecause: null }, safety(JSON.stringify(more)))
+  t.match(old({ isRefilled: true }), { state: 'other', keptBecause: null, sparedBecause: /under a name/ })
+})
+
+t.test('a pool names what it has, also if its host is silent or of an earlier release', async (t) => {
+  const epochs = [{ number: 1, base: null, last: null, isCreated: true }]
+  const record = { ...SHOP, standby: { ...NEW_STANDBY, pool: 'shop.main.a', epochs } }
+  for (const entries of [
+    account([], { record, silent: ['n2'] }),
+    account([on('n2', [pool('shop.main.a', [1])])], { record }),
+  ])
+    t.match(entries, [{ inside: [{ key: 'volume:db', name: null }] }])
+})
+
+t.test('data that no mark calls stale count as old only if a user has chosen others since', async (t) => {
   const hosts = [on('n1', [found()]), on('n2', [found()])]
   t.same(states(account(hosts)), ['n1 live', 'n2 live'])
   const record = { ...SHOP, homes: SHOP.homes.map((home) => ({ ...home, acceptedAt: LATE })) }
-  t.same(states(account(hosts, { record })), ['n2 live', 'n1 replaced free'])
+  t.same(states(account(hosts, { record })), ['n2 live', 'n1 other free'])
 })
 
 t.test('a removal lists what the record has on a silent host, and spares what is not its own', async (t) => {
@@ -87,8 +111,8 @@ t.test('the pools of a removed project are replaced by its restore, and stay tha
   for (const each of [record, undefined])
     t.same(states(account([...old, restored], { record: each })), [
       'n2 live',
-      'n1 replaced free',
-      'n3 replaced free',
+      'n1 other free',
+      'n3 other free',
     ])
   const empty = {
     places: {},
@@ -115,8 +139,8 @@ t.test('a pool with unsent writes is kept until those are deleted by their id', 
   const unsent = found({ place: { pool: 'shop.main.a', snapshot: 's' } })
   t.same(states(account([on('n1', [pool('shop.main.a', []), unsent]), on('n2', [found()])])), [
     'n2 live',
-    'n1 replaced',
     'n1 unsent free',
+    'n1 other',
   ])
 })
 
@@ -130,6 +154,6 @@ t.test('the data of a replaced copy are kept while only other copies answer', as
   const homes = [...SHOP.homes, { node: 'n3', places: {} }]
   const record = { ...SHOP, homes, replacedCopies: [{ node: 'n1', to: 'n3', at: LATE }] }
   const all = ['n1', 'n2', 'n3'].map((node) => on(node, [found({ isPerCopy: true })]))
-  t.same(states(account(all, { record })), ['n2 live', 'n3 live', 'n1 replaced free'])
-  t.same(states(account(all.slice(0, 2), { record, silent: ['n3'] })), ['n2 live', 'n1 replaced'])
+  t.same(states(account(all, { record })), ['n2 live', 'n3 live', 'n1 other free'])
+  t.same(states(account(all.slice(0, 2), { record, silent: ['n3'] })), ['n2 live', 'n1 other'])
 })

@@ -1,0 +1,124 @@
+/* Adds to an inventory what its old places hold, and whether they are still as they were copied. */
+
+import { pause } from '../../../../runtime/wait.ts'
+import type { PlaceContents } from '../../../restic/helper/contents.ts'
+import type { DataPlace } from '../../model/project.ts'
+import type { ProjectMarks } from '../marks.ts'
+import type { PoolHost } from '../standby/project-pool.ts'
+import { type FoundPlace, type Inventory, type Proof, placeId } from './account.ts'
+import { lookAtPlaces } from './contents.ts'
+import { livePlaceOf, proofOf, proofOfPool } from './proofs.ts'
+import type { Subject } from './traces.ts'
+import { accountOf } from './verdicts.ts'
+
+/** A listing walks the places of a host for so long. */
+export const EXAMINE_MS = 20_000
+
+/** A user may ask just after a move, while its proof is still being taken. */
+const PROOF_WAIT_MS = 10_000
+const PROOF_POLL_MS = 100
+
+/** Waits a moment for the proofs of moves that are ending. Call it before the inventory, since their places are being set aside. */
+export async function awaitProofs(
+  { marks }: PoolHost,
+  { name, record }: Subject,
+  signal: AbortSignal,
+): Promise<void> {
+  const isEnding = (id: string): boolean =>
+    record?.move
+      ? record.move.id === id && record.move.step === 'starting'
+      : !!record?.outcomes.some(({ of }) => of === id)
+  const untilMs = performance.now() + PROOF_WAIT_MS
+  while (
+    marks.copyings.get(name)?.some(({ id }) => isEnding(id)) &&
+    performance.now() < untilMs &&
+    !signal.aborted
+  )
+    await pause(PROOF_POLL_MS, signal)
+}
+
+/**
+ * Returns the places of an inventory with their `proof` and `contents`. One that cannot be read gets neither. It rejects only at the signal,
+ * or with a DockerError.
+ * @param provingMs for walking the places that may have a proof
+ * @param othersMs for walking the other old places; with 0 they get only their first names
+ * @param only picks the places to examine
+ */
+export async function examinePlaces(
+  host: PoolHost,
+  { name, record }: Subject,
+  inventory: Inventory,
+  {
+    provingMs,
+    othersMs,
+    only = () => true,
+  }: {
+    readonly provingMs: number
+    readonly othersMs: number
+    readonly only?: (found: FoundPlace) => boolean
+  },
+  signal: AbortSignal,
+): Promise<readonly FoundPlace[]> {
+  const { node, places } = inventory
+  const entries = accountOf({ name, record, inventories: [inventory], silent: [], lacking: [] })
+  const isOld = ({ place }: FoundPlace): boolean =>
+    entries.some(({ id, state }) => state === 'other' && id === placeId(node, place))
+  const isRetired = (pool: string): boolean =>
+    record?.retiredPools?.some((each) => each.pool === pool) === true
+  const old = places
+    .filter((each) => only(each) && isOld(each))
+    .flatMap((found): { found: FoundPlace; place: DataPlace }[] => {
+      const { place, epochs } = found
+      if (!('pool' in place)) return [{ found, place }]
+      return epochs?.live.includes(epochs.newest) && isRetired(place.pool)
+        ? [{ found, place: livePlaceOf(host.pools.get(place.pool), epochs.newest) }]
+        : []
+    })
+  if (old.length === 0) return places
+  const marks = await host.marks.read(name, signal)
+  const mayBeProved = ({ found }: (typeof old)[number]): boolean =>
+    marks.proofs.some(({ id }) => id === found.replacedBy || 'pool' in found.place)
+  const examined = new Map<FoundPlace, FoundPlace>()
+  const examine = async (some: typeof old, limitMs: number): Promise<void> => {
+    const all = await lookAtPlaces(
+      host,
+      some.map(({ place }) => place),
+      { limitMs },
+      signal,
+    ).catch((err) => {
+      signal.throwIfAborted()
+      host.log.warn({ err, project: name }, `the old data of "${name}" cannot be examined`)
+      return []
+    })
+    for (const [at, { found }] of some.entries()) {
+      const isPending = host.marks.copyings.get(name)?.some(({ id }) => id === found.replacedBy) === true
+      examined.set(found, withContents(found, all[at] ?? null, marks, isPending))
+    }
+  }
+  const others = old.filter((each) => !mayBeProved(each))
+  await Promise.all([examine(old.filter(mayBeProved), provingMs), examine(others, othersMs)])
+  return places.map((each) => examined.get(each) ?? each)
+}
+
+function withContents(
+  found: FoundPlace,
+  contents: PlaceContents | null,
+  marks: ProjectMarks,
+  isPending: boolean,
+): FoundPlace {
+  if ('pool' in found.place) return { ...found, proof: proofOfPool(marks, contents) }
+  const proof: Proof = proofOf(marks, found.replacedBy, contents)
+  const { names = [], nameCount = 0, modifiedAtMs = null, digest = null } = contents ?? {}
+  // The newest time of a part would make the place look older than it is.
+  const modifiedAt = digest === null || modifiedAtMs === null ? null : isoOf(modifiedAtMs)
+  return {
+    ...found,
+    proof: proof === 'none' && isPending ? 'unfinished' : proof,
+    ...(contents && { contents: { modifiedAt, names, nameCount } }),
+  }
+}
+
+/** A file can have any time, also one that no date can express. */
+function isoOf(ms: number): string | null {
+  return new Date(ms).toJSON()
+}

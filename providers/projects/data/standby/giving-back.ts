@@ -1,0 +1,139 @@
+/*
+ * `remove --volumes` spares a user's own folders and absolute paths. If a pool has them, its holder first copies them back under their
+ * names. All functions throw ProjectError, PoolError, DockerError or ResticError.
+ */
+
+import { posix } from 'node:path'
+import { dataHolderOf, epochOf, isPooled } from '../../model/pooled.ts'
+import type { DataPlace, Project } from '../../model/project.ts'
+import { pathBelow } from '../../spec/mounts.ts'
+import type { PooledItem } from '../account/summary.ts'
+import type { DataHost } from '../data-host.ts'
+import { syncDisks } from '../file-systems.ts'
+import { arrivedMark, type NameSwap, type ProjectMarks } from '../marks.ts'
+import { demandRoom } from '../move/room.ts'
+import { discardStaged } from '../names/arrival.ts'
+import { planSwaps } from '../names/planning.ts'
+import { finishRenamings, hasBegun, rename } from '../names/renaming.ts'
+import { adoptedFolders, userNameOf } from '../names/user-names.ts'
+import { type DataLocations, groupsOf, holds, shortHash } from '../places.ts'
+import { readIndex } from './layout.ts'
+import type { ProjectPool } from './project-pool.ts'
+
+/** Returns what a pool of this host has under these keys, by the names that its user knows. */
+export function itemsInPool(
+  { node, dataDir }: Pick<DataHost, 'node' | 'dataDir'>,
+  record: Project | undefined,
+  { pool, keys }: { readonly pool: string; readonly keys: readonly string[] },
+  marks: ProjectMarks,
+): readonly PooledItem[] {
+  const adopted = adoptedFolders(marks, dataDir())
+  const isHolder =
+    record !== undefined && isPooled(record) && record.standby.pool === pool && dataHolderOf(record) === node
+  return keys.map((key) => {
+    const name = record
+      ? userNameOf(record, [key], { dataDir: dataDir(), adopted })
+      : (marks.shown?.places[key] ?? adopted[key] ?? null)
+    if (name === null || 'volume' in name) return { key, name }
+    // A user knows a folder in `projects.data_dir` by its key.
+    if (key.startsWith('folder:') && pathBelow(dataDir(), name.path) !== null) return { key, name: null }
+    return { key, name, ...(isHolder && { isGivenBack: true as const }) }
+  })
+}
+
+/**
+ * Copies the user's folders and paths out of the pool of a project that is being removed. Files whose name has other data now go to
+ * `projects.data_dir`. Returns false if they cannot be copied, so that the pool must stay. Call it within `ProjectPool.alone`.
+ */
+export async function giveBack(pool: ProjectPool, project: Project, signal: AbortSignal): Promise<boolean> {
+  const { host } = pool
+  const { name } = project
+  const live = `live-${epochOf(project)}`
+  if (!pool.live.includes(epochOf(project))) return true
+  const id = `g${shortHash(pool.name)}`
+  const [marks, index] = [await host.marks.read(name, signal), await readIndex(pool, live, signal)]
+  const paths = Object.entries(index).map(([key, path]) => [key, { path: `/${path}` }] as const)
+  const keys = groupsOf(Object.fromEntries(paths)).map(([key = '']) => key)
+  const items = itemsInPool(host, project, { pool: pool.name, keys }, marks).filter(
+    (each) => each.isGivenBack,
+  )
+  if (items.length === 0) return true
+  let swaps: readonly NameSwap[] = marks.kept.find((mark) => mark.id === id)?.swaps ?? []
+  if (!hasBegun(marks, id))
+    try {
+      swaps = await freeSwaps(host, name, { id, items, marks }, signal)
+      const aside = items.flatMap(({ key }) =>
+        swaps.some((swap) => swap.key === key)
+          ? []
+          : [[key, { path: posix.join(host.dataDir(), `${name}.${id}`, index[key] ?? '') }] as const],
+      )
+      const copies = [...swaps.map(({ key, staged }) => [key, staged as DataPlace] as const), ...aside].map(
+        ([key, place]) => ({ place, path: posix.join(live, index[key] ?? '') }),
+      )
+      const needs = []
+      for (const { place, path } of copies)
+        needs.push({
+          place,
+          bytes: await host.pools.measure([{ path: posix.join(pool.files.path, path) }], signal),
+        })
+      await demandRoom(host, needs, signal)
+      // The account then lists them, as somebody's data.
+      const mark = {
+        id: `${id}a`,
+        at: new Date().toISOString(),
+        places: Object.fromEntries(aside),
+        names: {},
+      }
+      if (aside.length > 0) await host.marks.write(name, `kept-${mark.id}`, mark, signal)
+      for (const copy of copies) await pool.files.copy({ ...copy, direction: 'out', isFinal: true }, signal)
+    } catch (err) {
+      signal.throwIfAborted()
+      host.log.warn(
+        { err, project: name },
+        `the pool "${pool.name}" stays, since its files cannot be given back`,
+      )
+      await discardStaged(host, swaps, signal)
+      return false
+    }
+  await pool.hideNames(signal)
+  await host.marks.alone(name, () => takeNames(host, project, id, swaps, signal))
+  return true
+}
+
+/** Plans a swap for each of these names that has no data of its own. */
+async function freeSwaps(
+  host: DataHost,
+  project: string,
+  {
+    id,
+    items,
+    marks,
+  }: { readonly id: string; readonly items: readonly PooledItem[]; readonly marks: ProjectMarks },
+  signal: AbortSignal,
+): Promise<readonly NameSwap[]> {
+  if (!(await host.names?.().isAvailable(signal))) return []
+  const names: Record<string, DataPlace> = {}
+  for (const { key, name } of items)
+    if (name !== null && !Object.values(names).some((other) => holds(other, name) || holds(name, other)))
+      names[key] = name
+  const planned = await planSwaps(host, project, { id, names, marks, live: Object.values(names) }, signal)
+  return planned.flatMap(({ hasData, ...swap }) => (hasData ? [] : swap))
+}
+
+/** Puts the copies under their names, and notes them as the project's last data, which a removal spares and the account lists. */
+async function takeNames(
+  host: DataHost,
+  project: Project,
+  id: string,
+  swaps: readonly NameSwap[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { name } = project
+  const marks = await host.marks.read(name, signal)
+  if (hasBegun(marks, id)) await finishRenamings(host, name, marks, signal)
+  else if (swaps.length > 0) await rename(host, name, { id, swaps }, marks, signal)
+  const places: DataLocations = Object.fromEntries(swaps.map((swap) => [swap.key, swap.name]))
+  await host.marks.reuse(name, marks.left, Object.values(places), signal)
+  await host.marks.write(name, 'used', arrivedMark(project, marks.used, places, []), signal)
+  await syncDisks(signal)
+}
