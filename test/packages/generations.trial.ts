@@ -132,7 +132,7 @@ t.test(
         code: 1,
         text: /n2 has newer data/,
       })
-      t.match(await printed(n1, 'constellation what-if n3'), { text: /projects\s+takeover\s+seen/ })
+      t.match(await printed(n1, 'constellation what-if n2'), { text: /projects\s+takeover\s+seen/ })
       t.equal(await daysOn(n1, 'unseen'), 'monday', 'a standby that is away holds up no start')
       await write(n1, 'unseen', 'saturday')
       await n1.must(`${takeover} --yes`)
@@ -157,6 +157,7 @@ t.test(
       await n1.must('systemctl stop constellation')
       await write(n2, 'seen', 'sunday')
       await until(() => n2.must('constellation projects seen | grep "the standby n1"'), WITHIN)
+      await n3.must('mkdir /srv/backups')
       await n2.must('constellation projects backup seen --to n3:/srv/backups --verify-every never --yes')
       await n2.cutPower()
       await n1.must('systemctl start constellation')

@@ -7,6 +7,7 @@ import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import type { Home, Project } from '../../../../providers/projects/model/project.ts'
 import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
+import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { listed } from '../../../../runtime/words.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { Refusal } from '../api/deploy/answers.ts'
@@ -33,7 +34,8 @@ export async function inquireRefilled(
 }
 
 /** Refuses a first deploy that does not say whether it means the data that a move has taken along, or those that have come back. */
-export function unchosenRefusal({ name, survey, request, standby }: DeployInquiry): Refusal | null {
+export function unchosenRefusal(inquiry: DeployInquiry): Refusal | null {
+  const { name, survey, request, standby } = inquiry
   const [again] = survey?.refilled ?? []
   const hosts = survey?.homes.map(({ node }) => node) ?? []
   if (again === undefined || hosts.length < 2 || request.placement?.on !== undefined || standby.found)
@@ -42,12 +44,13 @@ export function unchosenRefusal({ name, survey, request, standby }: DeployInquir
   return {
     where: null,
     message: `"${name}" has data on ${listed(others)}, and ${againText(again)}; either may have writes that the other lacks`,
-    remedy: `${hosts.map((node) => `to go on with those on ${node}, deploy with --on ${node}`).join('; ')}. The other data are kept`,
+    remedy: `${hosts.map((node) => `to go on with those on ${node}, ${deployOn(inquiry, node)}`).join('; ')}. The other data are kept`,
   }
 }
 
 /** Names the data that a deploy passes over, and refuses a host to which only some have come back. */
-export function refilledRemarks({ survey, refilled = [] }: DeployInquiry, next: Project): PlanRemarks {
+export function refilledRemarks(inquiry: DeployInquiry, next: Project): PlanRemarks {
+  const { survey, refilled = [] } = inquiry
   const isHome = ({ node }: Home): boolean => next.homes.some((home) => home.node === node)
   const name = projectOf(next)
   const refusals = (survey?.refilled ?? []).filter(isHome).flatMap((again) => {
@@ -65,9 +68,16 @@ export function refilledRemarks({ survey, refilled = [] }: DeployInquiry, next: 
     .map((again) => ({
       where: null,
       kind: 'found-data' as const,
-      message: `${againText(again)}. This deploy goes on with those on ${next.homes[0]?.node}, and keeps the others. To go on with them instead, run \`sudo constellation projects remove ${name}\`, and deploy with --on ${again.node}`,
+      message: `${againText(again)}. This deploy goes on with those on ${next.homes[0]?.node}, and keeps the others. To go on with them instead, run \`sudo constellation projects remove ${name}\`, and then ${deployOn(inquiry, again.node)}`,
     }))
   return { refusals, notes }
+}
+
+/** Files with settings name their hosts themselves, and the plan then rewords the flag as their line. */
+function deployOn({ name, request: { folder }, analysis, group }: DeployInquiry, node: string): string {
+  if (group !== undefined) return `deploy with \`--on ${group.services[0]}=${node}\``
+  if (folder === undefined || analysis.declared) return `deploy with \`--on ${node}\``
+  return `run \`sudo constellation deploy ${[folder, '--name', name, '--on', node].map(shellQuote).join(' ')}\``
 }
 
 function againText({ node, places }: Home): string {
