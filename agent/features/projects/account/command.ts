@@ -25,7 +25,7 @@ export function dataCommand(io: CliIo): Command {
     )
     .option(
       '--delete <id>',
-      'put this place into the trash, or delete this entry of the trash for good; "replaced" means all replaced places that nothing needs, and "trash" all entries',
+      'put this place into the trash, or delete this entry of the trash for good; "replaced" means all places that are proved to be copies and that nothing needs, and "trash" all entries',
       nonEmpty,
     )
     .addOption(
