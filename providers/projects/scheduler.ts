@@ -26,6 +26,7 @@ import type { Logger } from 'pino'
 import { type ConsensusClient, type HeldLease, type KvOperation, textToKey } from '../../consensus/client.ts'
 import { isConsensusError } from '../../consensus/errors.ts'
 import { reconcileGroups } from './groups/reconcile.ts'
+import { settledPolicy } from './model/backups/fallback.ts'
 import { byProject, projectOf } from './model/groups.ts'
 import type { Project } from './model/project.ts'
 import type { ProjectStore, RecordSwap } from './model/store.ts'
@@ -79,6 +80,7 @@ export class Scheduler {
         log.warn({ err, project }, 'a project could not be scheduled')
       })
     }
+    await this.#settlePolicies(signal)
     await this.#sweep(clusterOf(), signal)
     const isWaiting =
       !cluster.isSettled ||
@@ -113,6 +115,23 @@ export class Scheduler {
     for (const { old, next } of changes)
       for (const { text } of eventsBetween(old, next))
         log.info({ project: old.name, decision: text }, 'a project was scheduled')
+  }
+
+  /** Gives a project its former backup settings back after a failed deploy, and forgets them after a successful one. */
+  async #settlePolicies(signal: AbortSignal): Promise<void> {
+    const { store, client, lease, refresh } = this.#with
+    for (const { name } of [...store.backups.values.values()].filter(({ fallback }) => fallback)) {
+      const { value: policy, index } = await store.backups.at(name).read('stale', { signal })
+      const settled = () => policy && settledPolicy(policy, store.projects.values.get(name))
+      if (settled() === policy) continue
+      // The record must be at least as new as the policy, or it would lack the rollout that came with it.
+      await refresh(signal)
+      const next = settled()
+      if (next === policy) continue
+      const [key, value] = [store.prefixes.backups + name, Buffer.from(JSON.stringify(next))]
+      const write: KvOperation = { verb: 'cas', key, index, value, flags: 0n }
+      await client.propose({ type: 'kv.txn', operations: [lease.guard, write] }, { signal })
+    }
   }
 
   #forgetting(name: string): readonly KvOperation[] {

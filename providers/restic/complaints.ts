@@ -48,7 +48,7 @@ const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
   [
     /\/tmp\/(restore|cache|restic-temp)\S*.*no space left/,
     'RESTIC_FAILED',
-    'the disk of the host that runs restic is full; free some space there',
+    'the disk of the host that runs restic is full; free some space there, as with `sudo constellation projects data --delete trash`',
   ],
   [
     /no space left|quota.*exceeded|cap exceeded|insufficient storage|minimum free (disk|drive)/i,

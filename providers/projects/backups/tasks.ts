@@ -1,5 +1,7 @@
+import type { Retention } from '../../restic/snapshot.ts'
 import { parseTarget } from '../../restic/target.ts'
 import { type QueuedTask, type QueueState, type TaskState, taskStateOf } from '../../schedules/queue.ts'
+import { retentionOfBoth } from '../model/backups/fallback.ts'
 import {
   type BackupMethod,
   type BackupPolicy,
@@ -20,6 +22,8 @@ import { hasCurrentCopy } from '../schedule/standby/choosing.ts'
 export interface BackupTask extends QueuedTask {
   readonly kind: 'backup' | 'verify'
   readonly target: BackupTarget
+  /** Takes the place of the target's retention while the deploy that has set that may still fail. */
+  readonly keep?: Retention
   /** The host whose data it is about, if each copy has its own; otherwise "". */
   readonly copy: string
   /** The group whose data it is about, unless that is the main one. */
@@ -68,6 +72,7 @@ export function backupTasksOf(
       key,
       kind,
       target,
+      ...(policy.fallback && { keep: retentionOfBoth(policy, target) }),
       copy,
       schedule,
       sinceMs: target.sinceMs,

@@ -93,8 +93,9 @@ export function sealedNamesOf(project: Project, versions = project.versions): re
 
 /** The names of the sealed values that a policy refers to: its passwords, and the commands of its dumps. */
 export function sealedPasswordsOf(policy: BackupPolicy): readonly string[] {
-  const passwords = [policy, ...allTargetsOf(policy)].map(({ password }) => password)
-  const commands = (policy.dumps ?? []).flatMap(({ sealed }) => sealed ?? [])
+  const { targets = [], dumps = [] } = policy.fallback?.settings ?? {}
+  const passwords = [policy, ...allTargetsOf(policy), ...targets].map(({ password }) => password)
+  const commands = [...(policy.dumps ?? []), ...dumps].flatMap(({ sealed }) => sealed ?? [])
   return [...passwords, ...commands].map((revision) => SEALED.secret + revision)
 }
 

@@ -240,7 +240,8 @@ export class Uploads {
     const incomplete = [...earlier.filter(({ tags }) => tags.includes(TAGS.incomplete)), ...passes].map(
       ({ id }) => id,
     )
-    const keep = retentionOf(task.target, backupsIn(earlier), this.#host.wall(), isFull)
+    const target = { ...task.target, keep: task.keep ?? task.target.keep }
+    const keep = retentionOf(target, backupsIn(earlier), this.#host.wall(), isFull)
     try {
       tell('removing old backups')
       if (incomplete.length > 0) await repository.forget(incomplete, signal)

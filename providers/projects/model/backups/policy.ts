@@ -112,7 +112,18 @@ export interface BackupPolicy {
   readonly dumps: readonly DatabaseDump[]
   /** As the user has given them: `./FOLDER`, `/PATH`, `VOLUME`, `VOLUME/PATH`, or a name anywhere, each as a pattern of restic. */
   readonly excludes: readonly string[]
+  /** What comes back if the deploy that has changed the settings fails (`fallback.ts`). */
+  readonly fallback?: {
+    /** The version that ran before that deploy. */
+    readonly from: number
+    readonly settings: BackupSettings
+    /** Of the settings that the deploy has stored. */
+    readonly digest: string
+  }
 }
+
+/** What the files of a project can say about its backups. */
+export type BackupSettings = Pick<BackupPolicy, 'targets' | 'anchorMs' | 'at' | 'dumps' | 'excludes'>
 
 /** How the data are made consistent. `version`: the project has no local data. */
 export type BackupMethod = 'snapshot' | 'stop' | 'dump' | 'version'

@@ -1,0 +1,63 @@
+/*
+ * A deploy stores its backup settings together with its rollout. Until the new version is past its probation, the policy also has the
+ * settings from before, and the scheduler puts those back if the version does not stay.
+ */
+
+import { hash } from 'node:crypto'
+import type { Retention } from '../../../restic/snapshot.ts'
+import type { Project } from '../project.ts'
+import { without } from '../record.ts'
+import { allTargetsOf, type BackupPolicy, type BackupSettings, type BackupTarget } from './policy.ts'
+
+type Deployed = Pick<Project, 'current' | 'rollout' | 'probation'>
+
+/**
+ * Adds the fallback to the policy that a deploy is about to store.
+ * @param from the version that runs until the rollout of that deploy has succeeded
+ */
+export function withFallback(next: BackupPolicy, old: BackupPolicy | undefined, from: number): BackupPolicy {
+  // A deploy that supersedes another one goes back to what was before both.
+  const earlier = old?.fallback?.from === from && isUnedited(old) ? old.fallback.settings : undefined
+  const settings = earlier ?? settingsOf(old ?? { ...next, targets: [], dumps: [], excludes: [] })
+  return { ...next, fallback: { from, settings, digest: digestOf(next) } }
+}
+
+/**
+ * Returns the policy once the deploy of its fallback has ended; the policy itself until then. Settings that a user has changed since the
+ * deploy stay, and a target that the failed deploy has added becomes a former one, since it may have got a backup.
+ */
+export function settledPolicy(policy: BackupPolicy, record: Deployed | undefined): BackupPolicy {
+  const { fallback } = policy
+  if (fallback === undefined || record?.rollout || record?.probation) return policy
+  if (record?.current !== fallback.from || !isUnedited(policy)) return without(policy, 'fallback')
+  const { settings } = fallback
+  const formerTargets = allTargetsOf(policy)
+    .filter(({ address }) => !settings.targets.some((each) => each.address === address))
+    .map(({ id, address, secret, hostKey, password }) => ({ id, address, secret, hostKey, password }))
+  return {
+    ...without(policy, 'fallback', 'formerTargets', 'at'),
+    ...settings,
+    ...(formerTargets.length > 0 && { formerTargets }),
+  }
+}
+
+/** Returns a retention that also keeps what the fallback of a policy would, because a removed backup does not come back. */
+export function retentionOfBoth({ fallback }: BackupPolicy, { address, keep }: BackupTarget): Retention {
+  const before = fallback?.settings.targets.find((each) => each.address === address)?.keep ?? {}
+  const longer = Object.entries(before).filter(
+    ([length, count]) => Number(count) > (keep[length as keyof Retention] ?? 0),
+  )
+  return { ...keep, ...Object.fromEntries(longer) }
+}
+
+function isUnedited(policy: BackupPolicy): boolean {
+  return policy.fallback?.digest === digestOf(policy)
+}
+
+function settingsOf({ targets, anchorMs, at, dumps, excludes }: BackupPolicy): BackupSettings {
+  return { targets, anchorMs, ...(at && { at }), dumps, excludes }
+}
+
+function digestOf(policy: BackupPolicy): string {
+  return hash('sha256', JSON.stringify(settingsOf(policy)), 'base64url').slice(0, 16)
+}
