@@ -68,13 +68,17 @@ export function allEntries(): readonly Entry[] {
     replay('every-host'),
     replay('configuration'),
     replay('regrouped'),
+    replay('meddling'),
+    replay('set-back'),
+    replay('behind'),
     replay('two-hosts', '--hosts', '2'),
   ]
 }
 
-/** Five minutes of seeds reach few operations on hosts, so the slow ones have sequences of their own. */
+/** Five minutes of seeds reach few operations on hosts, so the slow ones have sequences of their own. Those in a folder are played side by side. */
 function replay(name: string, ...flags: readonly string[]): Entry {
-  const args = ['--replay', `test/data-model/sequences/${name}.txt`, '--no-shrink', ...flags]
+  const files = globSync(`test/data-model/sequences/${name}{,/*}.txt`).sort()
+  const args = ['--replay', ...files, '--no-shrink', ...flags]
   return { name: `data-model ${name}`, kind: 'data-model', args, isCore: false }
 }
 

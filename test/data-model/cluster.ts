@@ -1,7 +1,7 @@
 /* Two or three hosts with the Debian package and a Docker engine each, on which several sequences are played side by side. */
 
 import { copyFileSync, globSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { api } from '../lab/contenders/constellation.ts'
 import { PROJECTS_DIR } from '../lab/lab.ts'
 import { dockerHosts } from '../lab/machines/docker-hosts.ts'
@@ -14,6 +14,8 @@ export const HOST_NAMES = ['n1', 'n2', 'n3'] as const
 export const IMAGE_FILES = '/root/busybox.tar'
 /** Where the hosts find libfaketime, if this machine has it. */
 export const FAKETIME = '/mnt/libfaketimeMT.so.1'
+/** Where the hosts find bindfs, with its library beside it, if this machine has it. */
+export const BINDFS = '/mnt/bindfs'
 /** These folders are on one ext4 disk, which can be filled, and which loses unsynced writes in a power cut. */
 const ON_DISK = [PROJECTS_DIR, '/srv', '/home']
 /** A CGI program that creates and syncs the file that its query names. */
@@ -28,6 +30,12 @@ export class Cluster {
   readonly hosts: readonly Host[]
   /** Whether the hosts can be given a wrong clock. */
   readonly hasFaketime: boolean
+  /** Whether the hosts can mount a folder through FUSE. */
+  readonly hasBindfs: boolean
+  /** Whether the installed package has a trash. */
+  hasTrash = false
+  /** Whether it has `recovery-kit`. */
+  hasKit = false
   /** True while a disk is kept full, so that projects may stay down. */
   hasFullDisk = false
   /** The times of snapshots mean nothing once this is true. */
@@ -44,20 +52,23 @@ export class Cluster {
   operatingToken: string | null = null
   readonly #network: Hosts
 
-  private constructor(network: Hosts, hosts: readonly Host[], hasFaketime: boolean) {
+  private constructor(network: Hosts, hosts: readonly Host[], hasFaketime: boolean, hasBindfs: boolean) {
     this.#network = network
     this.hosts = hosts
     this.hasFaketime = hasFaketime
+    this.hasBindfs = hasBindfs
   }
 
   /** Boots the hosts, which see the folder `shared` with the package as /mnt. The product is not installed yet. */
   static async boot(shared: string, size: number): Promise<Cluster> {
     const [library] = globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')
     if (library !== undefined) copyFileSync(library, join(shared, 'libfaketimeMT.so.1'))
+    const fuse = globSync(['/usr/bin/bindfs', '/usr/lib/*/libfuse{,3}.so.?'])
+    for (const file of fuse) copyFileSync(file, join(shared, basename(file)))
     const network = await Hosts.open(shared, { ...(await dockerHosts()), onDisk: ON_DISK })
     try {
       const hosts = await Promise.all(HOST_NAMES.slice(0, size).map((name) => network.boot(name)))
-      return new Cluster(network, hosts, library !== undefined)
+      return new Cluster(network, hosts, library !== undefined, fuse.includes('/usr/bin/bindfs'))
     } catch (error) {
       await network.close()
       throw error
@@ -79,6 +90,8 @@ export class Cluster {
     const help = await first.must('constellation deploy --help')
     this.hasVerboseDeploy = help.includes('--verbose')
     this.canConfirm = needsTraefik && help.includes('confirm-writes')
+    this.hasTrash = (await first.run('constellation projects data --help')).out.includes('--recover')
+    this.hasKit = (await first.must('constellation help --all')).includes('recovery-kit')
     await this.whole()
     await this.#addColleague(first)
   }

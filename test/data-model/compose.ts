@@ -2,10 +2,11 @@
 
 export type Service = 'db' | 'web' | 'job'
 
-/** What a Compose file mounts. `above` is the folder around an absolute path. */
+/** What a Compose file mounts. `above` is the folder around an absolute path. A `folder` without `dir` is named like its store. */
 export type Source =
   | { readonly kind: 'volume'; readonly key: string; readonly name?: string; readonly isExternal?: true }
-  | { readonly kind: 'anonymous' | 'folder' }
+  | { readonly kind: 'anonymous' }
+  | { readonly kind: 'folder'; readonly dir?: string }
   | { readonly kind: 'path' | 'above'; readonly path: string }
 
 export interface Mount {
@@ -15,6 +16,8 @@ export interface Mount {
   readonly source: Source
   readonly isDisposable?: boolean
   readonly isReadOnly?: boolean
+  /** What the user has edited its line to. */
+  readonly line?: string
 }
 
 /** One state of a Compose file. */
@@ -30,6 +33,12 @@ export interface Spec {
   readonly sealedEnvFile?: string
   /** `db` has an HTTP route, and writes a marker for each POST. */
   readonly isRouted?: boolean
+  /** The folders of file servers that `db` mounts at /server/0 and so on, and that a standby excludes. They are no stores. */
+  readonly servers?: readonly string[]
+  /** A further line below the `volumes` of `db`. */
+  readonly bind?: string
+  /** It is in force only within one step, and the model does not know what its services find. */
+  readonly isMeddled?: true
 }
 
 /** What stays the same in all files of a project. */
@@ -38,6 +47,8 @@ export interface Identity {
   readonly port: number
   /** The host on which the user has the Compose file, and deploys. */
   readonly desk: string
+  /** Where the user has moved its folder. */
+  folder?: string
 }
 
 /** A volume or folder under the name that a user knows from the Compose file. */
@@ -50,7 +61,7 @@ export const SERVICE_LABEL = 'model.service'
 /** The product counts this folder of a host neither as data nor as a shipped file. */
 export const LOG_DIR = '/var/log'
 
-export const folderOf = ({ name }: Identity): string => `/home/admin/${name}`
+export const folderOf = ({ name, folder }: Identity): string => folder ?? `/home/admin/${name}`
 export const imageOf = ({ name }: Identity): string => `localhost:5000/${name}:1`
 export const siteOf = ({ name }: Identity): string => `${name}.example.com`
 /** Each service appends a line with all that it finds at its start. */
@@ -66,12 +77,12 @@ export function markersDir({ store, source }: Mount): string {
 /** Null for a volume without a name. */
 export function nameOf(project: Identity, { store, source }: Mount): Name | null {
   if (source.kind === 'volume') return { volume: source.name ?? `${project.name}_${source.key}` }
-  if (source.kind === 'folder') return { path: `${folderOf(project)}/${store}` }
+  if (source.kind === 'folder') return { path: `${folderOf(project)}/${source.dir ?? store}` }
   return 'path' in source ? { path: source.path } : null
 }
 
 export function composeFile(project: Identity, spec: Spec): string {
-  const { revision, mounts, setting, sealedEnvFile, libraries = [] } = spec
+  const { revision, mounts, setting, sealedEnvFile, libraries = [], servers = [], bind } = spec
   const inLog = (file: string): string => file.replace(LOG_DIR, '/log')
   const hook = inLog(hookFile(project))
   const start = `trap exit TERM; echo /data/* /data/*/* /above/* /above/*/${INNER}/* >>${inLog(startsFile(project))}`
@@ -93,6 +104,8 @@ export function composeFile(project: Identity, spec: Spec): string {
     volumes: [
       ...mounts.filter((mount) => mount.service === name).map(mountLine),
       ...(name === 'db' ? libraries.map((source, at) => `${source}:/library/${at}`) : []),
+      ...(name === 'db' ? servers.map((source, at) => `${source}:/server/${at}`) : []),
+      ...(name === 'db' && bind ? [bind] : []),
       `${LOG_DIR}:/log`,
       ...(setting && name === 'db' ? ['./conf:/etc/app'] : []),
     ],
@@ -125,10 +138,16 @@ export function composeFile(project: Identity, spec: Spec): string {
   return JSON.stringify(file, null, 2)
 }
 
-function mountLine({ store, source, isReadOnly }: Mount): string {
+/** The part of a mount's line before its target; empty for an anonymous volume. */
+export function sourceText({ store, source }: Mount): string {
+  if (source.kind === 'volume') return source.key
+  if (source.kind === 'folder') return `./${source.dir ?? store}`
+  if (source.kind === 'above') return source.path.slice(0, -INNER.length - 1)
+  return source.kind === 'path' ? source.path : ''
+}
+
+function mountLine(mount: Mount): string {
+  const { store, source, isReadOnly, line } = mount
   const target = `/${source.kind === 'above' ? 'above' : 'data'}/${store}${isReadOnly ? ':ro' : ''}`
-  if (source.kind === 'volume') return `${source.key}:${target}`
-  if (source.kind === 'folder') return `./${store}:${target}`
-  if (source.kind === 'above') return `${source.path.slice(0, -INNER.length - 1)}:${target}`
-  return source.kind === 'path' ? `${source.path}:${target}` : target
+  return line ?? (source.kind === 'anonymous' ? target : `${sourceText(mount)}:${target}`)
 }

@@ -13,7 +13,7 @@ import {
   rmSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { Command, InvalidArgumentError } from 'commander'
 import { ROOT, run } from '../../scripts/package/files.ts'
 import { dockerHostsUnavailable } from '../lab/machines/docker-hosts.ts'
@@ -133,7 +133,7 @@ async function main(options: Options): Promise<void> {
 function batchesOf({ replay, seed, seeds, steps, minutes, hosts }: Options): Sequence[][] {
   if (replay !== undefined) {
     const sequences = replay.map((given, at) => ({
-      name: `replay ${at + 1}`,
+      name: existsSync(given) ? basename(given, '.txt') : `replay ${at + 1}`,
       steps: parseSequence(existsSync(given) ? readFileSync(given, 'utf8') : given),
     }))
     for (const each of sequences) requireKnown(each.steps)

@@ -51,6 +51,10 @@ export interface Project extends Identity {
   readonly takenNames: Set<string>
   /** As `HOST STORE`: what was disposable on a host of which a first deploy has said that its data are kept and not used. */
   readonly unusedNames: Set<string>
+  /** As `HOST STORE`: the names under which the user has put data. The product may leave those as they are. */
+  readonly meddledNames: Set<string>
+  /** What `remove --volumes` has taken, until the project runs again. */
+  trashed?: Contents
 }
 
 export interface Backup {
@@ -64,7 +68,7 @@ export interface Backup {
 
 export class Model {
   readonly stores = new Map<string, Store>()
-  /** By their letters. */
+  /** By their letters. One that has left its letter to a renamed successor is found by its name. */
   readonly projects = new Map<string, Project>()
   #lastMarker = 0
 
@@ -84,6 +88,7 @@ export class Model {
       blocked: new Set(),
       takenNames: new Set(),
       unusedNames: new Set(),
+      meddledNames: new Set(),
     }
     this.projects.set(letter, project)
     return project
@@ -177,7 +182,7 @@ export class Model {
     for (const { store, isDisposable } of before)
       if (isDisposable && !mounts(project, store)) this.store(store).possible = null
     if (spec === null) project.versions.clear()
-    else project.plain = null
+    else Object.assign(project, { plain: null, trashed: undefined })
   }
 
   /** Takes what a service of the project has shown as the state of the store. */

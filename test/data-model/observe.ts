@@ -102,13 +102,15 @@ export function sightingsOf(line: string, project: string, host: string): Sighti
 
 /** The markers that a new container or a program of the host would find under this name. */
 export async function markersUnder(host: Host, name: Name): Promise<Markers> {
-  const read = (path: string): Markers => markersOf(list(onHost(host, resolveOn(host, path))))
-  if ('path' in name) return read(name.path)
+  const found = (await pathsOf(host, name)).map((path) => markersOf(list(onHost(host, path))))
+  return found.find((markers) => markers !== '') ?? ''
+}
+
+/** The folders that a name may lead to, without links. Docker mounts the device of a volume for its first container, and all others then get that mount. */
+export async function pathsOf(host: Host, name: Name): Promise<string[]> {
+  if ('path' in name) return [resolveOn(host, name.path)]
   const volume = await docker<Volume>(host, `/volumes/${name.volume}`)
-  if (volume === null) return ''
-  // Docker mounts the device of a volume for its first container, and all others then get that mount.
-  const device = volume.Options?.device
-  return read(volume.Mountpoint) || (device === undefined ? '' : read(device))
+  return [volume?.Mountpoint ?? [], volume?.Options?.device ?? []].flat().map((path) => resolveOn(host, path))
 }
 
 /** Whether a file of this name is anywhere among the data of the host. */
@@ -149,7 +151,8 @@ export function markersOf(files: readonly string[]): Markers {
   return numbers.sort((a, b) => a - b).join(' ')
 }
 
-function list(dir: string): string[] {
+/** The names in a folder of this machine; none if it cannot be read. */
+export function list(dir: string): string[] {
   try {
     return readdirSync(dir)
   } catch {

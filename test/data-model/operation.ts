@@ -13,6 +13,8 @@ export interface Sketch {
   isEdited: boolean
   hasStandby: boolean
   confirms?: boolean
+  hasMoved?: boolean
+  hasTrash?: boolean
   backups: number
   versions: number
   /** The kinds of its mounts, by the ids of their stores. A dropped one has the kind `dropped`. */

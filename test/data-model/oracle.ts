@@ -27,6 +27,9 @@ export const RULES = [
   'takeover',
   'edits',
   'sops',
+  'listed',
+  'way-out',
+  'kit',
 ] as const
 export type Rule = (typeof RULES)[number]
 
@@ -141,6 +144,8 @@ function judgeName(model: Model, seen: Sighting, { mounted }: Observation): Viol
   if (isDisposable(model, seen) || !isUser(store, seen.project)) return []
   // On any host, the name may lead to either copy.
   if (store.separated.size > 0) return []
+  const project = model.projects.values().find(({ name }) => name === seen.project)
+  if (project?.meddledNames.has(`${seen.host} ${seen.store}`)) return []
   const live = mounted.find((each) => each.store === seen.store && each.project === seen.project)
   const lasting = `on ${seen.host}, the name that the file of ${seen.project} gives ${seen.store} has [${seen.markers}]`
   const wrong = (kind: string, rest: string): Violation[] => [
@@ -150,7 +155,6 @@ function judgeName(model: Model, seen: Sighting, { mounted }: Observation): Viol
     return live.markers === seen.markers
       ? []
       : wrong('not-live', `, but the service there has [${live.markers}]`)
-  const project = model.projects.values().find(({ name }) => name === seen.project)
   if (project?.unusedNames.has(`${seen.host} ${seen.store}`)) return []
   const isStale =
     seen.markers !== '' && !fits(either(store.possible, live ? [live.markers] : []), seen.markers)

@@ -5,15 +5,18 @@ import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts
 import { quoted } from '../lab/lab.ts'
 import type { Finished } from '../real/command.ts'
 import type { Host } from '../real/hosts/host.ts'
+import { audit } from './audit.ts'
 import type { Cluster } from './cluster.ts'
 import { composeFile, folderOf, type Mount, type Spec } from './compose.ts'
 import { checkLibraries } from './libraries.ts'
+import { checkServers } from './meddling.ts'
 import { type Contents, either, Model, type Possible, type Project } from './model.ts'
 import { onHost } from './observe.ts'
 import { judgeOutput, judgeRefusal, RULES, type Rule, type Violation, violation } from './oracle.ts'
 import { checkSealed } from './sealed.ts'
 import { type Look, Watch } from './watch.ts'
 
+const FIRST_PORT = 9000
 const FILE_BYTES = 8192
 const COMMAND_SECONDS_MAX = 240
 /** The exit codes of a change that may still come about: the product's own, and that of `timeout`. */
@@ -46,6 +49,11 @@ export interface Result extends Finished {
   readonly text: string
 }
 
+export interface Change extends Result {
+  /** It has ended before any host has done anything. */
+  readonly isRefused: boolean
+}
+
 export class Play {
   readonly model = new Model()
   readonly cluster: Cluster
@@ -61,6 +69,8 @@ export class Play {
   readonly dropped = new Map<string, Mount>()
   /** What became of each command: done, refused, failed or open. */
   readonly outcomes: string[] = []
+  /** The next check asks for the places again, even if each marker is where it was. */
+  auditsThoroughly = false
   readonly #options: PlayOptions
   /** What services may have found at a start since the last check. */
   #before = new Map<string, Possible>()
@@ -76,6 +86,11 @@ export class Play {
 
   get projects(): Project[] {
     return [...this.model.projects.values()]
+  }
+
+  /** The port for one more project. */
+  nextPort(): number {
+    return FIRST_PORT + 10 * this.number + this.model.projects.size
   }
 
   /** Writes into the log of this sequence. */
@@ -137,7 +152,7 @@ export class Play {
   }
 
   /** Runs a command that changes a project, waits for the end of the change, and tells the model. */
-  async change(project: Project, words: string, effect: Effect = {}): Promise<Result> {
+  async change(project: Project, words: string, effect: Effect = {}): Promise<Change> {
     const [{ model, watch }, { spec, contents, interruption }] = [this, effect]
     const [left, stateBefore] = [model.contentsOf(project), await this.#state(project)]
     // The steps of the hosts tell a deploy that has failed from one that was refused.
@@ -166,7 +181,7 @@ export class Play {
         detail?.summary.wanted === 'running' &&
         detail.summary.version !== null &&
         (project.mustRun || !this.#mayLackData(project))
-    return result
+    return { ...result, isRefused }
   }
 
   /** Lets a service find this at a start before the next check. */
@@ -194,12 +209,16 @@ export class Play {
     this.report(...violations.map((each) => ({ ...each, rule: meant(each.rule) })))
     // What a full disk keeps down must come back when there is room again.
     const excused = this.cluster.hasFullDisk ? this.projects.filter(({ mustRun }) => mustRun) : []
+    this.watch.enterSeen(look)
+    if (this.#options.rules.includes('listed')) await audit(this, look, this.auditsThoroughly)
+    this.auditsThoroughly = false
     this.watch.adopt(look)
     for (const project of excused) project.mustRun = true
     this.#before = new Map([...this.model.stores.values()].map(({ id, possible }) => [id, possible]))
     await this.watch.write(look, writers)
     await checkLibraries(this)
     await checkSealed(this)
+    checkServers(this)
     for (const { id, possible } of this.model.stores.values()) this.allowAtStart(id, possible)
     return look
   }

@@ -46,8 +46,6 @@ interface Lane {
   isOver: boolean
 }
 
-const FIRST_PORT = 9000
-
 export function isHostStep([operation]: Step): boolean {
   return operation in HOST_OPERATIONS
 }
@@ -114,7 +112,7 @@ export async function playTogether(
 /** Returns false if the step does not apply. */
 async function playOne(play: Play, [name, letter, ...more]: Step): Promise<unknown> {
   if (name === 'new') {
-    const port = FIRST_PORT + 10 * play.number + play.projects.length
+    const port = play.nextPort()
     play.edit(
       play.model.addProject(letter, { name: `${play.prefix}${letter}`, port, desk: more[0] ?? 'n1' }),
       {},

@@ -6,12 +6,15 @@ import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts
 import { api } from '../lab/contenders/constellation.ts'
 import type { Host } from '../real/hosts/host.ts'
 import type { Cluster } from './cluster.ts'
-import { nameOf } from './compose.ts'
+import { type Mount, nameOf } from './compose.ts'
+import { Ledger } from './ledger.ts'
 import { createWithMetadata, withoutMetadata } from './metadata.ts'
 import { type Contents, isUser, type Model, mountsOf, type Project, type Store } from './model.ts'
 import {
+  type Container,
   containersOn,
   hasFile,
+  list,
   markerFile,
   markersUnder,
   mountedIn,
@@ -28,12 +31,14 @@ const WRONG_MS_MAX = 15_000
 const PAUSE_MS = 700
 
 export interface Look extends Observation {
+  readonly running: readonly Container[]
   readonly mounted: readonly (Sighting & { readonly dir: string })[]
 }
 
 export class Watch {
   /** The stores that a dump has saved. It uses the tar of BusyBox, which drops ACLs and attributes. */
   readonly everDumped = new Set<string>()
+  readonly ledger = new Ledger()
   readonly #cluster: Cluster
   readonly #model: Model
   readonly #prefix: string
@@ -150,6 +155,32 @@ export class Watch {
     }
   }
 
+  /** Enters a marker of a mount into the ledger. */
+  enter(file: string, { store, source }: Mount, wasLive: boolean): void {
+    this.ledger.add(file, {
+      store,
+      wasLive,
+      isInFolder: source.kind !== 'volume' && source.kind !== 'anonymous',
+    })
+  }
+
+  /** Enters the markers that the services of deployed projects see. What is disposable now, or may be gone by the user's hand, leaves the ledger. */
+  enterSeen({ mounted }: Look): void {
+    for (const { project, store, dir } of mounted) {
+      const mount = this.#keptMount(store, project)
+      for (const file of mount === undefined ? [] : list(dir))
+        if (file.startsWith(`${this.#prefix}.`)) this.enter(file, mount as Mount, true)
+    }
+    const disposable = [...this.#model.projects.values()]
+      .flatMap(mountsOf)
+      .filter(({ isDisposable }) => isDisposable)
+    this.ledger.forget(({ store }) => disposable.some((mount) => mount.store === store))
+    this.ledger.allowLoss(
+      ({ store, finds }) =>
+        this.#model.store(store).mayBeGone && !finds.some(({ place }) => place.state === 'trash'),
+    )
+  }
+
   /** Writes one marker into each store that these projects may write to, through the mounts of their containers or their routes. */
   async write({ mounted }: Look, projects: readonly Project[]): Promise<void> {
     const written = new Set<string>()
@@ -199,11 +230,20 @@ export class Watch {
         await using handle = await open(path)
         await handle.sync()
       }
+      const mount = this.#keptMount(store.id, ...store.users)
+      if (mount !== undefined) this.enter(file, mount, true)
     } catch (error) {
       // Without these programs no marker would be written, and every sequence would pass.
       if (/spawn|not supported/.test(String(error))) throw error
       this.#model.allow(store, before)
     }
+  }
+
+  /** The mount by which one of these projects has given a store into the product's care. */
+  #keptMount(store: string, ...names: readonly string[]): Mount | undefined {
+    return [...this.#model.projects.values()]
+      .flatMap(({ name, deployed }) => (names.includes(name) ? (deployed?.mounts ?? []) : []))
+      .find((mount) => mount.store === store && !mount.isDisposable && mount.source.kind !== 'above')
   }
 
   /** Reports the stores in which a marker has lost its ACL or its attribute. */

@@ -9,12 +9,18 @@ import { CRASHES } from './crashes.ts'
 import { EDITS } from './edits.ts'
 import { EVERY_HOST } from './every-host.ts'
 import { FILES } from './files.ts'
+import { FOLDERS } from './folders.ts'
 import { HOSTS } from './hosts.ts'
+import { KIT } from './kit.ts'
+import { MOUNTS } from './mounts.ts'
+import { NAMES } from './names.ts'
 import { ORDINARY } from './ordinary.ts'
 import { PAIR } from './pair.ts'
 import { PROJECTS } from './projects.ts'
+import { SET_BACK } from './set-back.ts'
 import { SETTINGS } from './settings.ts'
 import { SOPS } from './sops.ts'
+import { TRASH } from './trash.ts'
 
 export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
   ...EDITS,
@@ -27,6 +33,11 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, ProjectOperation>> = {
   ...ADVICE,
   ...SOPS,
   ...CONFIRM,
+  ...TRASH,
+  ...FOLDERS,
+  ...MOUNTS,
+  ...NAMES,
+  ...KIT,
 }
 
 export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = {
@@ -36,4 +47,5 @@ export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = {
   ...ORDINARY,
   ...PAIR,
   ...EVERY_HOST,
+  ...SET_BACK,
 }

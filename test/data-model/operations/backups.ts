@@ -3,6 +3,7 @@
 import type { BackupList } from '../../../agent/features/projects/api/backups/answers.ts'
 import type { PoolSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
 import { isInFuture } from '../../../providers/projects/model/backups/dates.ts'
+import { dirOf, writeByHand } from '../meddling.ts'
 import { type Backup, heldBetween, mountsOf, type Project } from '../model.ts'
 
 import { type ProjectOperation, storesIn, when } from '../operation.ts'
@@ -14,7 +15,7 @@ import { failingIf, holderOf, maybeFailing, otherHost } from './projects.ts'
 const SNAPSHOT_SLACK_MS = 10_000
 
 export const BACKUPS = {
-  /** `backup a files|dump|inside|verified`. `inside` chooses a target within the project's own absolute path. Only `verified` leaves the verifications on, since they take long. */
+  /** `backup a files|dump|inside|verified|excluding`. `excluding` leaves out a marker that the user writes first. `inside` chooses a target within the project's own absolute path. Only `verified` leaves the verifications on, since they take long. */
   backup: {
     isBasic: true,
     weight: ({ isDeployed, backups }) => when(isDeployed, backups === 0 ? 9 : 3),
@@ -22,6 +23,7 @@ export const BACKUPS = {
       const isFirst = sketch.backups++ === 0
       if (isFirst && storesIn(sketch, 'path').length > 0 && dice.chance(0.4)) return ['inside']
       if (isFirst && dice.chance(0.25)) return ['verified']
+      if (isFirst && dice.chance(0.2)) return ['excluding']
       return [isFirst && !sketch.hasStandby && dice.chance(0.4) ? 'dump' : 'files']
     },
     run: (play, project, how) => project.deployed !== null && backUp(play, project, how),
@@ -108,7 +110,13 @@ export async function restore(play: Play, project: Project, backup: Backup, flag
   return result
 }
 
-export async function backUp(play: Play, project: Project, how: string): Promise<unknown> {
+/** Returns false if the project has no host. @param to the host for a first backup; by default one without its data */
+export async function backUp(
+  play: Play,
+  project: Project,
+  how: string,
+  to?: string,
+): Promise<Result | false> {
   const { name, deployed } = project
   const [holder, detail] = [await holderOf(play, project), await play.watch.detail(project)]
   if (deployed === null || holder === undefined) return false
@@ -119,7 +127,7 @@ export async function backUp(play: Play, project: Project, how: string): Promise
     )
     const isInside = how === 'inside' && path !== undefined
     if (isInside) await play.shell(play.cluster.host(holder), `mkdir -p ${path}`)
-    flags = `--to ${isInside ? path : await otherHost(play, project, '2')} --every never${how === 'verified' ? '' : ' --verify-every never'}`
+    flags = `--to ${isInside ? path : (to ?? (await otherHost(play, project, '2')))} --every never${how === 'verified' ? '' : ' --verify-every never'}`
   }
   const ofDb = mountsOf(project).filter(({ service }) => service === 'db')
   const isDumpable =
@@ -130,6 +138,7 @@ export async function backUp(play: Play, project: Project, how: string): Promise
   for (const store of isDumpable ? dumped : []) play.watch.everDumped.add(store)
   if (isDumpable)
     flags += ` --dump 'db=cd /data; tar -c $(ls -d ${dumped.join(' ')})' --load 'db=tar -x -C /data'`
+  if (how === 'excluding') flags += await excludeMarker(play, project)
   const contents = play.model.contentsOf(project)
   const result = await play.change(project, `projects backup ${name} --yes ${flags}`)
   const { dumps = [], tasks = [] } = (await play.watch.detail(project))?.backups ?? {}
@@ -143,6 +152,17 @@ export async function backUp(play: Play, project: Project, how: string): Promise
   // The newest backup may be one that the model does not know.
   else if (/^ {2}n\d {2}/m.test(result.text) || result.isDone) project.backups.length = 0
   return result
+}
+
+/** Writes a marker into the first mount of `db`, and returns the flag that leaves all such markers out. */
+async function excludeMarker(play: Play, project: Project): Promise<string> {
+  const mount = mountsOf(project).find(
+    ({ service, isDisposable, isReadOnly }) => service === 'db' && !isDisposable && !isReadOnly,
+  )
+  const dir = mount && (await dirOf(play, project, mount.store))
+  if (!dir || play.cluster.hasFullDisk) return ''
+  play.watch.enter(writeByHand(play, dir), mount, true)
+  return " --exclude '*.hand-*'"
 }
 
 /** Null if a target cannot be read. */

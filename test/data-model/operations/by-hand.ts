@@ -1,11 +1,12 @@
 /* What a user does with Docker and plain Compose beside the product, and the way out of it. */
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { folderOf, imageOf } from '../compose.ts'
-import { mountsOf, type Project } from '../model.ts'
+import type { Entry } from '../ledger.ts'
+import { mountsOf } from '../model.ts'
 import { type ProjectOperation, storesIn, when } from '../operation.ts'
 import { fits, judgeByHand, runs, violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
+import { untilStartedOrRefused } from '../ways-out.ts'
 import { newestBackup, restore } from './backups.ts'
 import { buildImage, holderOf, otherHost, stop } from './projects.ts'
 
@@ -121,6 +122,12 @@ export const BY_HAND = {
       if (!result.isDone) return
       const { node, folder } = JSON.parse(result.out)
       Object.assign(project, { plain: { host: node, folder, spec }, mustRun: false })
+      // The live data are no longer in the product's care.
+      const own = play.model.storesOf(project).map(({ id }) => id)
+      const isLive = ({ finds }: Entry): boolean =>
+        finds.length === 0 ||
+        finds.some(({ place, path }) => place.state === 'live' && !path.includes('/snapshots/'))
+      play.watch.ledger.forget((entry) => own.includes(entry.store) && isLive(entry))
       for (const { store, isDisposable } of spec.mounts)
         if (isDisposable) play.model.store(store).possible = null
       const up = await compose(play, node, folder, 'up -d')
@@ -143,13 +150,4 @@ export const BY_HAND = {
 
 function compose(play: Play, host: string, folder: string, words: string): ReturnType<Play['shell']> {
   return play.shell(play.cluster.host(host), `cd ${folder}; docker compose ${words}`)
-}
-
-/** `projects start` would wait for minutes for data that do not come back. */
-async function untilStartedOrRefused(play: Play, project: Project): Promise<void> {
-  for (const endMs = Date.now() + 60_000; Date.now() < endMs; await sleep(500)) {
-    const copies = (await play.watch.detail(project))?.copies.filter(({ role }) => role === 'copy') ?? []
-    if (copies.some(({ state }) => state === 'no-data' || state === 'failed')) return
-    if (copies.every(({ state, running }) => state === 'ready' && running !== null)) return
-  }
 }

@@ -99,6 +99,12 @@ export const HOSTS = {
         const guarded = play.projects.flatMap(({ deployed, isWarnedOfPrune, mustRun }) =>
           isWarnedOfPrune && !mustRun && what !== 'volumes' ? [] : (deployed?.mounts ?? []),
         )
+        // Docker may delete each volume that the product keeps aside, but nothing in the trash.
+        play.watch.ledger.allowLoss(
+          ({ finds }) =>
+            finds.length > 0 &&
+            finds.every(({ place }) => 'volume' in place.place && place.state !== 'trash'),
+        )
         // The product answers only for the data that a deployed project mounts.
         for (const store of play.model.stores.values()) {
           if (

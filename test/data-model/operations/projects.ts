@@ -5,11 +5,12 @@ import { dirname } from 'node:path'
 import { until } from '../../until.ts'
 import { HOST_NAMES, IMAGE_FILES } from '../cluster.ts'
 import { folderOf, hookFile, imageOf, markersDir, PROJECT_LABEL, SERVICE_LABEL } from '../compose.ts'
+import { deleteConfirmed } from '../deleting.ts'
 import { either, heldBetween, isUser, mountsOf, type Project } from '../model.ts'
 import { markerFile, onHost, sightingsOf } from '../observe.ts'
 import { type Dice, type ProjectOperation, type Sketch, storesIn, when } from '../operation.ts'
 import { judge } from '../oracle.ts'
-import type { Play, Result } from '../play.ts'
+import type { Change, Play, Result } from '../play.ts'
 
 export const PROJECTS = {
   /** `deploy a [failing]` */
@@ -54,7 +55,10 @@ export const PROJECTS = {
   /** `move a 1|2 [failing]`: to the next host, or the one after it. With a standby, 1 is the standby's host. */
   move: {
     weight: ({ isDeployed }) => when(isDeployed, 6),
-    draw: (_, dice) => [dice.pick(['1', '1', '2']), ...maybeFailing(dice, 0.12)],
+    draw(sketch, dice) {
+      sketch.hasMoved = true
+      return [dice.pick(['1', '1', '2']), ...maybeFailing(dice, 0.12)]
+    },
     async run(play, project, which, how) {
       if (await rejoin(play, project)) return true
       const to = await otherHost(play, project, which)
@@ -75,7 +79,7 @@ export const PROJECTS = {
     ],
     run(play, project, steps, what, how) {
       const [number, version] = [...project.versions].at(-1 - Number(steps)) ?? []
-      if (version === undefined) return false
+      if (version === undefined || version.spec.isMeddled) return false
       const words = `projects rollback ${project.name} ${number} --yes${what === 'data' ? ' --with-data' : ''}`
       // The pool goes back as a whole. What the version did not mount may then be as it was, or not exist yet.
       const unmounted = play.model
@@ -115,18 +119,29 @@ export const PROJECTS = {
       const what = dice.pick(['keep', 'keep', 'volumes'])
       Object.assign(sketch, { isDeployed: false, isStopped: false, versions: 0 })
       sketch.hasStandby &&= what === 'keep'
+      sketch.hasTrash ||= what === 'volumes'
       return [what]
     },
     async run(play, project, what) {
       if (project.deployed === null) return false
       const { model } = play
       const own = model.storesOf(project).filter((store) => !model.isUsedByOther(store, project))
-      const words = `projects remove ${project.name}${what === 'volumes' ? ' --volumes --yes' : ''}`
-      await play.change(project, words)
+      const [words, contents] = [`projects remove ${project.name}`, model.contentsOf(project)]
+      const external = project.deployed.mounts.filter(
+        ({ source }) => source.kind === 'volume' && source.isExternal,
+      )
+      play.auditsThoroughly = true
+      await (what === 'volumes'
+        ? deleteConfirmed(play, project, `${words} --volumes`)
+        : play.change(project, words))
       if (project.deployed !== null) return
       project.mustRun = false
+      if (what !== 'volumes') return
       // Which of its own data the command spares is its choice. It must not bring back older ones.
-      if (what === 'volumes') for (const store of own) model.allow(store, [''])
+      for (const store of own) model.allow(store, [''])
+      project.trashed = new Map([...contents].filter(([id]) => own.includes(model.store(id))))
+      // An external volume has never been the project's own, so it need not be listed any longer.
+      play.watch.ledger.allowLoss(({ store }) => external.some((mount) => mount.store === store))
     },
   },
   /** Has the scheduled job look at its volumes, and write to them. */
@@ -138,7 +153,7 @@ export const PROJECTS = {
 } satisfies Record<string, ProjectOperation>
 
 /** Deploys the file in the project's folder. After a refusal, the user takes the edits back. */
-export async function deploy(play: Play, project: Project, flags: string): Promise<Result> {
+export async function deploy(play: Play, project: Project, flags: string): Promise<Change> {
   const { model } = play
   await buildImage(play, project, project.desk)
   const isFirst = project.deployed === null
@@ -149,16 +164,28 @@ export async function deploy(play: Play, project: Project, flags: string): Promi
   // A user names the host only once, and a project that is not pinned can be drained.
   const on = home === undefined ? ` --on ${project.desk}` : ''
   const first = isFirst ? ` --healthy-within 15s${on}` : ''
-  const result = await play.change(project, `deploy ${folderOf(project)}${first} ${flags}`, {
-    spec: project.file,
-  })
+  const run = (more: string): Promise<Change> =>
+    play.change(project, `deploy ${folderOf(project)}${first} ${flags}${more}`, { spec: project.file })
+  let result = await run('')
+  // A busy machine can cause an election, and the deploy may then have been made or not.
+  if (result.text.includes('has no leader')) result = await play.cluster.whole().then(() => run(''))
+  // A user who has dropped a mount confirms that the service loses sight of its data.
+  const drops = project.deployed?.mounts.some(({ store }) => !stores.includes(model.store(store)))
+  if (result.isRefused && drops && result.text.includes('--yes')) result = await run(' --yes')
   if (project.deployed === null && result.text.includes('--on') && home?.host)
     return play.change(project, `deploy ${folderOf(project)}${first} --on ${home.host} ${flags}`, {
       spec: project.file,
     })
-  if (!result.isDone && project.deployed !== null) play.edit(project, project.deployed)
+  if (!result.isDone) takeEditsBack(play, project)
   if (isFirst && project.deployed !== null) await runJob(play, project)
   return result
+}
+
+/** Writes the file that is deployed, if there is one. */
+export function takeEditsBack(play: Play, project: Project): void {
+  if (project.deployed === null) return
+  project.file = project.deployed
+  play.edit(project, {})
 }
 
 async function crashAfterDeploy(play: Play, project: Project): Promise<boolean> {
@@ -187,7 +214,7 @@ export function standbyFlags({ file, name }: Project, takeover: string): string 
   return [
     `--standby --takeover ${takeover}`,
     ...includes.map((each) => `--standby-include ${each}`),
-    ...(file.libraries ?? []).map((each) => `--standby-exclude ${each}`),
+    ...[...(file.libraries ?? []), ...(file.servers ?? [])].map((each) => `--standby-exclude ${each}`),
   ].join(' ')
 }
 
@@ -305,7 +332,9 @@ async function runJob(play: Play, project: Project): Promise<unknown> {
     const store = model.store(id)
     model.saw(store, project.name, host, markers, Date.now())
     model.write(store, Date.now(), numbers[mounts.findIndex((mount) => mount.store === id)])
-    if (!result.isDone) model.allow(store, [markers])
+    const at = mounts.findIndex((mount) => mount.store === id)
+    if (result.isDone) play.watch.enter(markerFile(play.prefix, numbers[at]), mounts[at], true)
+    else model.allow(store, [markers])
   }
   return true
 }

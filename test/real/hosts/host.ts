@@ -13,6 +13,8 @@ interface Cords {
   cut(systemd: number): Promise<void>
   /** Deletes the disks of a host that is off. */
   erase(): Promise<void>
+  /** Copies the disks of a host that is off aside, or back from there. */
+  copyDisks(direction: 'aside' | 'back'): Promise<void>
   setPort(state: 'up' | 'down'): Promise<unknown>
 }
 
@@ -141,6 +143,16 @@ export class Host {
     if (this.isOn) await this.cutPower()
     await this.#cords.erase()
     this.powerCuts.length = 0
+  }
+
+  /** Saves Docker's files, the agent's folder and the folders in `onDisk`, as a snapshot of a virtual machine does. The host must be off. */
+  saveDisks(): Promise<void> {
+    return this.#cords.copyDisks('aside')
+  }
+
+  /** Puts back what `saveDisks` has saved. The host must be off. */
+  setDisksBack(): Promise<void> {
+    return this.#cords.copyDisks('back')
   }
 
   /** The host runs on, and its eth0 loses the carrier. */

@@ -148,6 +148,18 @@ export class Hosts {
           `cd ${this.#folder}; umount -R ${number}/root; rm -r --one-file-system ${number}`,
         )
       },
+      copyDisks: async (direction) => {
+        await releaseDisk(image)
+        const order = (own: string, saved: string): string =>
+          direction === 'aside' ? `${own} ${saved}` : `${saved} ${own}`
+        const folders = ['docker', 'containerd', 'root/var/lib/constellation']
+        const copies = folders.map(
+          (folder, at) => `rsync -aHAXS --ignore-times --delete ${order(`${folder}/`, `saved-${at}/`)}`,
+        )
+        await this.#onSwitch(
+          `cd ${this.#folder}/${number}; ${copies.join('; ')}; cp --sparse=always ${order(image, `${image}.saved`)}`,
+        )
+      },
       setPort: (state) => this.#onSwitch(`ip link set host${number} ${state}`),
     })
     await host.boot()

@@ -1,0 +1,134 @@
+/* The rule `listed`: searches the places that `projects data` lists for the markers of the ledger. */
+
+import { existsSync, readdirSync } from 'node:fs'
+import { posix } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { DataAccount } from '../../agent/features/projects/account/answers.ts'
+import type { AccountEntry } from '../../providers/projects/data/account/account.ts'
+import { api } from '../lab/contenders/constellation.ts'
+import { PROJECTS_DIR, quoted } from '../lab/lab.ts'
+import type { Host } from '../real/hosts/host.ts'
+import type { Entry, Find } from './ledger.ts'
+import { hasFile, list, onHost, pathsOf } from './observe.ts'
+import { violation } from './oracle.ts'
+import type { Play } from './play.ts'
+import type { Look } from './watch.ts'
+
+/** How long a marker may be in no listed place, for example until a former holder has kept its unsent writes. */
+const MISSING_MS_MAX = 45_000
+const PAUSE_MS = 5_000
+
+interface Survey {
+  readonly places: readonly AccountEntry[]
+  /** By the names of the markers. */
+  readonly found: ReadonlyMap<string, readonly Find[]>
+}
+
+/**
+ * Reports the markers that neither a running service nor a listed place has. A listing starts containers on all hosts, so it is
+ * spared while each marker is where the last one has found it, unless `isThorough`.
+ */
+export async function audit(
+  play: Play,
+  { mounted }: Pick<Look, 'mounted'>,
+  isThorough: boolean,
+): Promise<void> {
+  const { cluster, watch } = play
+  const { ledger } = watch
+  const visible = new Set(mounted.flatMap(({ dir }) => list(dir)))
+  const hidden = [...ledger.entries.values()].filter(({ file }) => !visible.has(file))
+  // An earlier find says nothing about where a marker goes from the live data.
+  for (const entry of ledger.entries.values())
+    if (visible.has(entry.file)) Object.assign(entry, { finds: [], mayGo: false })
+  if (cluster.living.length < cluster.hosts.length || cluster.hasFullDisk) return
+  const isInPlace = ({ finds, mayGo }: Entry): boolean => {
+    const lasting = finds.filter(({ path }) => !path.includes('/snapshots/'))
+    const stays = ({ place, path }: Find): boolean => existsSync(onHost(cluster.host(place.node), path))
+    return !mayGo && finds.length > 0 && (lasting.length > 0 ? lasting.every(stays) : finds.some(stays))
+  }
+  if (hidden.every((entry) => !isThorough && isInPlace(entry))) return
+  for (const endMs = Date.now() + MISSING_MS_MAX; ; await sleep(PAUSE_MS)) {
+    const seen = await survey(play)
+    if (seen === null) return
+    const missing = ledger.missing(hidden, seen.found, seen.places)
+    if (missing.length > 0 && Date.now() < endMs) continue
+    for (const [store, entries] of Map.groupBy(missing, (entry) => entry.store)) {
+      const files = entries.map(({ file }) => file)
+      const isOnDisk = (await Promise.all(cluster.living.map((host) => hasFile(host, files[0])))).includes(
+        true,
+      )
+      const where = isOnDisk ? 'in no place that `projects data` lists' : 'gone'
+      play.report(
+        violation(
+          'listed',
+          isOnDisk ? 'unlisted' : 'lost',
+          `the markers ${files.join(' ')} of ${store} are ${where}`,
+        ),
+      )
+    }
+    play.report(...ledger.judgeOffers(seen.found))
+    return ledger.adopt(seen.found, visible)
+  }
+}
+
+/** Lists the places of all projects of a sequence, and finds the markers in them. Null if a host does not answer. */
+export async function survey(play: Play): Promise<Survey | null> {
+  const { cluster, prefix } = play
+  if (!cluster.commands.includes('data')) return null
+  const accounts = await Promise.all(
+    play.projects.map(({ name }) =>
+      api<DataAccount>(cluster.living[0], `projects/${name}/data`).catch(() => null),
+    ),
+  )
+  if (accounts.some((account) => account === null || account.silent.length > 0)) return null
+  const places = accounts.flatMap((account) => account?.places ?? [])
+  const found = new Map<string, Find[]>()
+  for (const place of places) {
+    const host = cluster.host(place.node)
+    const folders = await foldersOf(host, place)
+    const files = (await Promise.all(folders.map((folder) => filesBelow(host, folder)))).flat()
+    const markers = files.filter(({ file }) => file.startsWith(`${prefix}.`))
+    for (const { file, path } of markers) found.getOrInsert(file, []).push({ place, path })
+    const names = [...new Set(markers.map(({ file }) => file))].join(' ')
+    play.log(`listed: ${place.id} ${place.node} ${place.state} ${JSON.stringify(place.place)} has: ${names}`)
+  }
+  return { places, found }
+}
+
+async function foldersOf(host: Host, { place }: AccountEntry): Promise<string[]> {
+  if (!('pool' in place)) return pathsOf(host, place)
+  const pool = `${PROJECTS_DIR}/.pools/${place.pool}`
+  const { snapshot } = place
+  if (snapshot === undefined) return [pool]
+  const names = list(onHost(host, `${pool}/btrfs/snapshots`)).filter((name) => name.includes(snapshot))
+  return names.map((name) => `${pool}/btrfs/snapshots/${name}`)
+}
+
+/** Follows no links. It reads the image of a pool that is not mounted without mounting it. */
+async function filesBelow(host: Host, folder: string): Promise<{ file: string; path: string }[]> {
+  const names = list(onHost(host, folder))
+  if (
+    folder.includes('/.pools/') &&
+    names.includes('image') &&
+    list(onHost(host, `${folder}/btrfs`)).length === 0
+  ) {
+    const path = `${folder}/image`
+    const { out } = await host.run(`btrfs -vv restore --dry-run --snapshots ${quoted(path)} /tmp`)
+    return out.split('\n').map((line) => ({ file: posix.basename(line), path }))
+  }
+  const files: { file: string; path: string }[] = []
+  for (const entry of entriesOf(onHost(host, folder))) {
+    const path = `${folder}/${entry.name}`
+    files.push(...(entry.isDirectory() ? await filesBelow(host, path) : [{ file: entry.name, path }]))
+  }
+  return files
+}
+
+/** A snapshot may be deleted while it is read. */
+function entriesOf(folder: string) {
+  try {
+    return readdirSync(folder, { withFileTypes: true })
+  } catch {
+    return []
+  }
+}
