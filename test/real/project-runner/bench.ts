@@ -339,6 +339,7 @@ export class Bench {
         { node: 'n1', log, dataDir, storage, marks: new DataMarks(storage, dataDir) },
         () => ({
           open: (opening) => this.openPool(opening),
+          isOutdated: () => false,
           keeperOf: () => ({ pool: { files: { cgroupParent: () => null } }, showNames: async () => {} }),
         }),
       ),

@@ -45,7 +45,12 @@ function hostOf(node: string) {
     stateDir: join(site.folder, 'state', node),
     now: () => ({ bootId: 'first', uptimeMs: performance.now(), wallMs: Date.now() }),
   }
-  const standbys = new Standbys(host, { store, isAlive: () => false, onChange: () => {} })
+  const standbys = new Standbys(host, {
+    store,
+    isAlive: () => false,
+    statusOn: async () => null,
+    onChange: () => {},
+  })
   return {
     ...{ host, records, clock, standbys },
     data: new LocalData(host, () => standbys),

@@ -280,7 +280,13 @@ export class GroupsModel {
 function poolsOf(record: Project | undefined): ReadonlyMap<string, PoolReport> {
   if (record?.standby === undefined) return new Map()
   const epoch = epochOf(record)
-  const report = { pool: record.standby.pool, newestEpoch: epoch, liveEpoch: epoch, currentEpoch: epoch }
+  const report = {
+    pool: record.standby.pool,
+    newestEpoch: epoch,
+    liveEpoch: epoch,
+    currentEpoch: epoch,
+    unsent: [],
+  }
   return new Map(record.assignments.map(({ node }) => [node, { ...report, node } as PoolReport]))
 }
 
