@@ -18,6 +18,7 @@ import { RecordFollower } from './cluster/settings/record-follower.ts'
 import type { Config } from './config/types.ts'
 import type { Feature } from './contract/feature.ts'
 import { tablesOf } from './contract/tables.ts'
+import type { Views } from './contract/views.ts'
 import { FEATURES } from './features/all.ts'
 import type { AgentReadiness } from './findings/readiness.ts'
 import { LEADER_WAIT_MS } from './http/base/leader-call.ts'
@@ -92,6 +93,7 @@ export class Agent {
   readonly #collaborators: AgentCollaborators
   readonly #loggers: Logger[] = []
   readonly #parts: Parts
+  readonly #views: Views = {}
   readonly #metrics = new Registry()
   /** Resolves when the others have been told that this node leaves. HTTP still answers then. */
   readonly #left = Promise.withResolvers<void>()
@@ -114,6 +116,11 @@ export class Agent {
 
   get readiness(): AgentReadiness | null {
     return this.#core?.readiness ?? null
+  }
+
+  /** Call it before `stop` at a signal. If systemd stops the agent for good, it hands armed projects over first. Never rejects. */
+  async handOverAtStop(askForTime: (timeoutMs: number) => Promise<void>): Promise<void> {
+    await this.#parts.attempt('the hand-over', () => this.#views.handOverAtStop?.(askForTime))
   }
 
   /** One line about this node, for systemd. */
@@ -139,7 +146,7 @@ export class Agent {
       log: this.#log,
       logger: (part) => this.#logger(part),
       codes: tablesOf(all).codes,
-      views: {},
+      views: this.#views,
       files: () => this.#files?.report() ?? null,
     })
     facts.ring.onChange(() => {

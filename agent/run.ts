@@ -37,6 +37,7 @@ class AgentProcess {
   /** Null while the process waits for its address. */
   #running: { readonly agent: Agent; readonly address: AddressFollower } | null = null
   #exitCode = 0
+  #isSignalled = false
 
   constructor(own: Config, load: () => Config) {
     this.#own = own
@@ -57,6 +58,7 @@ class AgentProcess {
       this.#log.fatal((error as Error).message)
       this.#log.debug({ err: error }, 'where the start failed')
     }
+    if (this.#isSignalled) await this.#running?.agent.handOverAtStop((ms) => this.#notifier.extendTimeout(ms))
     await this.#notifier.stopping()
     await this.#stopAgent()
     await this.#notifier.stop()
@@ -160,6 +162,7 @@ class AgentProcess {
       }),
       onSignals(['SIGTERM', 'SIGINT'], (signal) => {
         log.info({ signal }, 'stopping')
+        this.#isSignalled = true
         this.#end(0)
       }),
     ]

@@ -162,6 +162,10 @@ interface ProjectViews {
   keptProjects?: (node: string) => readonly string[]
   /** Ends the backups of this host, and returns the further steps of its shutdown. They pass lines for the journal to `tell`. */
   projectsAtShutdown?: (tell: (line: string) => void) => Promise<ProjectsAtShutdown>
+  /** Tells whether a standby would take a project over from this host if its agent stopped. */
+  holdsArmedProject?: () => boolean
+  /** Set by `features/reboot`. `Agent.handOverAtStop` describes it. */
+  handOverAtStop?: (askForTime: (timeoutMs: number) => Promise<void>) => Promise<void>
   /** Where each project, or each group of a split project, serves. */
   hostsOfProjects?: () => readonly ProjectHosts[]
   /** Where clients use the published ports of projects, other than by routes. */
@@ -218,8 +222,8 @@ export interface ProjectsAtShutdown {
   toMove(): readonly string[]
   /** The projects whose holders must first become independent of the quorum, as sentences. */
   toDisarm(): readonly string[]
-  /** Stops all projects of this host until the agent's next start. */
-  stop(signal: AbortSignal): Promise<void>
+  /** Stops the projects of this host until the agent's next start. On a host that stays up, those that need no lease run on. */
+  stop(signal: AbortSignal, isHostStaying: boolean): Promise<void>
   /** Sends the last writes of the stopped projects to their standbys. */
   sendLastWrites(signal: AbortSignal): Promise<void>
 }

@@ -95,6 +95,11 @@ export class SystemdNotifier {
     return this.#enqueue('state', ['STOPPING=1', statusLine('stopping')])
   }
 
+  /** Lets the present stop last this long from now, whatever `TimeoutStopSec` says. */
+  extendTimeout(timeoutMs: number): Promise<void> {
+    return this.#enqueue('state', [`EXTEND_TIMEOUT_USEC=${timeoutMs * 1000}`])
+  }
+
   /** The line that `systemctl status` shows. */
   status(text: string): Promise<void> {
     return this.#enqueue('status', [statusLine(text)])

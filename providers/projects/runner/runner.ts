@@ -116,9 +116,12 @@ export class Runner {
   }
 
   /** Stops all containers for a shutdown of the host, and starts none any more. Returns the result of `Copy.shutDown` for each record. */
-  shutDown(signal: AbortSignal): ReadonlyMap<Project, Promise<boolean>> {
+  shutDown(
+    signal: AbortSignal,
+    mustStop: (project: Project) => boolean = () => true,
+  ): ReadonlyMap<Project, Promise<boolean>> {
     this.#isShutDown = true
-    const records = [...this.#copies.values()].map(({ saved }) => saved.now.project)
+    const records = [...this.#copies.values()].map(({ saved }) => saved.now.project).filter(mustStop)
     return stopInOrder(
       records,
       async ({ name }) => (await this.#copies.get(name)?.copy.shutDown(signal)) ?? false,

@@ -8,11 +8,11 @@ import { ownProgram } from '../../../../providers/helpers/program.ts'
 import { isOverloaded, OVERLOAD_REMEDY } from '../../../../runtime/overload.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
+import { isStoppedForGood } from '../../../process/stop-kind.ts'
 import { finding } from '../codes.ts'
 import type { DockerConfig } from '../settings.ts'
 import type { GuardedCollaborators } from './guarded-leases.ts'
 import { PROJECT_CLAIMS } from './project-fence.ts'
-import { isStoppedForGood } from './stop-kind.ts'
 
 /** Gives this host its guard. That runs whatever the settings say, since it also removes the guard of an earlier run. */
 export function setUpGuard(

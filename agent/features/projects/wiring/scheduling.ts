@@ -67,6 +67,12 @@ export function setUpScheduling(
     )
     return [...new Set(leaving.map(({ name, partOf }) => partOf ?? name))]
   }
+  host.views.holdsArmedProject = () =>
+    store.projects.values
+      .values()
+      .some(
+        ({ standby, homes }) => (standby?.state ?? 'unarmed') !== 'unarmed' && homes[0]?.node === host.node,
+      )
   host.views.keptProjects = (node) => {
     const held = [...store.projects.values.values()].filter(
       ({ standby, homes }) => standby !== undefined && homes[0]?.node === node,

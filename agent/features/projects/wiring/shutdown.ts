@@ -1,5 +1,6 @@
 import type { Standbys } from '../../../../providers/projects/data/standby/standbys.ts'
 import { addressOf } from '../../../../providers/projects/model/groups.ts'
+import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { dataHolderOf, isPooled, type PooledProject } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import type { Runner } from '../../../../providers/projects/runner/runner.ts'
@@ -22,10 +23,11 @@ export function projectsAtShutdown(
 ): ProjectsAtShutdown {
   const those = (test: typeof isHandedOver, cluster = clusterOf()): readonly string[] =>
     cluster.projects.filter((each) => test(each, node, cluster)).map(nameOf)
+  let mustStop: (project: Project) => boolean = () => true
   const held = (): readonly PooledProject[] =>
     clusterOf()
       .projects.filter(isPooled)
-      .filter((each) => dataHolderOf(each) === node)
+      .filter((each) => dataHolderOf(each) === node && mustStop(each))
   const send = async (project: PooledProject, signal: AbortSignal): Promise<void> => {
     const writes = `the last writes of ${nameOf(project)}`
     try {
@@ -39,8 +41,9 @@ export function projectsAtShutdown(
     toMove: () => those(isHandedOver).map((name) => `${name} moves to another host`),
     toDisarm: () =>
       those(isDisarming).map((name) => `${name} is being disarmed, because ${node} is its standby`),
-    async stop(signal) {
-      const stops = [...runner.shutDown(signal)].map(([project, stopping]) =>
+    async stop(signal, isHostStaying) {
+      if (isHostStaying) mustStop = (project) => modeOf(project).isGuarded
+      const stops = [...runner.shutDown(signal, mustStop)].map(([project, stopping]) =>
         stopping.then(
           (hasRun) => hasRun && tell(`stopped: ${nameOf(project)}`),
           (error) => tell(`warning: ${nameOf(project)} could not be stopped: ${messageOf(error)}`),

@@ -7,6 +7,8 @@
  * 4. It waits for the other hosts that shut down. They need its vote to keep their leases, and its disk for their last writes.
  * 5. If it was one of several entrances, its proxy serves until resolvers have forgotten it. That comes last, so that it delays no data.
  *
+ * `systemctl stop` of the agent alone takes steps 1 to 4 if the host holds an armed project, and stops only projects that need a lease.
+ *
  * Each step has a time limit, and the next step follows whatever became of it.
  */
 
@@ -28,6 +30,8 @@ interface HandOverCollaborators
   readonly tell: (line: string) => void
   /** Called after the wait for resolvers, however it has ended, if other hosts are the entrances. */
   readonly onLeftDns: () => void
+  /** Only the agent stops. Docker and the proxy go on. */
+  readonly isHostStaying: boolean
   /** Aborts when the agent stops. */
   readonly signal: AbortSignal
 }
@@ -65,7 +69,7 @@ export class HandOver {
 
   /** Resolves when the host may go down. @throws the reason of the signal */
   async run(): Promise<void> {
-    const { node, meta, views, conditions, tell } = this.#with
+    const { node, meta, views, conditions, tell, isHostStaying } = this.#with
     const before = conditions.servingHosts()
     meta.set({ [SHUTDOWN_META]: 'busy' }, true)
     const projects = await views.projectsAtShutdown?.(tell)
@@ -74,7 +78,9 @@ export class HandOver {
       this.#await(() => this.#drain(projects), signal),
     )
     for (const line of movedLines(node, before, conditions.servingHosts())) tell(line)
-    await this.#step('stopping the projects', UNTIL_MS.stops, async (signal) => projects?.stop(signal))
+    await this.#step('stopping the projects', UNTIL_MS.stops, async (signal) =>
+      projects?.stop(signal, isHostStaying),
+    )
     const sentByMs = Math.min(UNTIL_MS.end, this.#elapsedMs + SENDING_MS)
     await this.#step('sending the last writes', sentByMs, async (signal) => projects?.sendLastWrites(signal))
     meta.set({ [SHUTDOWN_META]: 'done' }, true)
@@ -82,6 +88,8 @@ export class HandOver {
     await this.#step('the wait for other hosts', UNTIL_MS.end, (signal) =>
       this.#await(() => this.#busyHosts(), signal),
     )
+    if (isHostStaying)
+      return tell(`the agent of ${node} stops after ${(this.#elapsedMs / 1000).toFixed(1)} s`)
     if (this.#elapsedMs < UNTIL_MS.resolvers)
       await this.#step('the wait for resolvers', UNTIL_MS.resolvers, (signal) => this.#leavePublicDns(signal))
     if (this.#isForgotten || this.#areOthersTheEntrances()) this.#with.onLeftDns()

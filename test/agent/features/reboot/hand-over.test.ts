@@ -44,6 +44,7 @@ async function play(
   }
   const running = new HandOver({
     node: 'n1',
+    isHostStaying: world.isHostStaying === true,
     clock,
     client: {
       status: () => ({ id: '1', ...world }),
@@ -118,6 +119,12 @@ t.test('an entrance stays for resolvers after its data are safe, unless all host
   t.match((await play({ 0: { entrances } })).steps, 'left-dns@90 off@90')
   t.match((await play({ 0: { entrances, moving: ['shop'] } })).steps, 'left-dns@120 off@120')
   t.match((await play({ 0: { ...cached(9), others: [{ shutdown: 'done' }] } })).steps, 'done@2 off@5')
+})
+
+t.test('an agent that stops alone hands over too, and leaves the proxy to go on', async (t) => {
+  const entrances = [{ node: 'n1', why: 'drained', cachedForSeconds: 3600 }]
+  const { steps } = await play({ 0: { isHostStaying: true, moving: ['shop'], entrances }, 9: { moving: [] } })
+  t.equal(steps, 'busy@0 drain@2 stop@9 send@9 done@9 off@9')
 })
 
 t.test('a single host waits for nothing', async (t) => {

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
-import type { Timers } from '../../../../runtime/clock.ts'
-import { outputOf } from '../../../../runtime/program.ts'
-import { readOrEmpty } from '../../../../runtime/read.ts'
-import { within } from '../../../../runtime/wait.ts'
+import type { Timers } from '../../runtime/clock.ts'
+import { outputOf } from '../../runtime/program.ts'
+import { readOrEmpty } from '../../runtime/read.ts'
+import { within } from '../../runtime/wait.ts'
 
 const ASK_MS = 1_500
 

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { guardFindings } from '../../../../../agent/features/docker/guard/part.ts'
-import { jobOf, ownUnit } from '../../../../../agent/features/docker/guard/stop-kind.ts'
+import { guardFindings } from '../../../agent/features/docker/guard/part.ts'
+import { jobOf, ownUnit } from '../../../agent/process/stop-kind.ts'
 
 t.test('the unit of the process and its job are found', async (t) => {
   t.equal(ownUnit('0::/system.slice/constellation.service\n'), 'constellation.service')
