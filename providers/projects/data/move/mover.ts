@@ -1,4 +1,5 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
+import { backoffMs } from '../../../../runtime/backoff.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { shorten } from '../../../../runtime/text.ts'
@@ -6,11 +7,12 @@ import { pause } from '../../../../runtime/wait.ts'
 import { modeOf } from '../../model/mode.ts'
 import type { PooledProject } from '../../model/pooled.ts'
 import type { Move, Project } from '../../model/project.ts'
-import { recordOn } from '../../model/record.ts'
+import { isRemoved, recordOn } from '../../model/record.ts'
 import type { ProjectStore } from '../../model/store.ts'
 import { isRestoredAway } from '../account/notes.ts'
 import { writeProofs } from '../account/proofs.ts'
 import type { DataHost } from '../data-host.ts'
+import { blockNames, freeBlockedNames, isBlockingHost, namesToBlock } from '../names/blocking.ts'
 import { keptElsewhere } from '../names/leftovers.ts'
 import { updateMarks } from '../settle.ts'
 import type { Standbys } from '../standby/standbys.ts'
@@ -22,7 +24,8 @@ import { isLasting } from './wire.ts'
 
 interface MoverCollaborators {
   readonly connect: Connect
-  readonly store: Pick<ProjectStore, 'projects' | 'moves' | 'refresh' | 'onChange'>
+  readonly store: Pick<ProjectStore, 'projects' | 'moves' | 'refresh' | 'onChange'> &
+    Partial<Pick<ProjectStore, 'pools'>>
   readonly standbys: () => Pick<Standbys, 'stepsOf'>
 }
 
@@ -43,7 +46,14 @@ interface Task {
 const TIMES: MoverTimes = { retryMs: 1_000, patienceMs: { preparing: 20_000, copying: 120_000 } }
 const CALL_MS = 10_000
 const PROGRESS_MS = 1_000
-const SETTLE_RETRY_MS = 5_000
+/** After a boot, a host waits in turn for a leader, its engine and the removal of containers. Its names have stale data until then. */
+const SETTLE_RETRY = { firstMs: 250, maxMs: 1_000 }
+const WARN_ATTEMPT = 15
+/** The first question after a boot may go to a leader that is gone. */
+const SETTLE_CALL_MS = 2_000
+/** After this many attempts, the cause is no longer the boot. */
+const QUICK_ATTEMPTS = 60
+const SETTLE_LATER_MS = 5_000
 
 /** Follows the moves of all projects: it fetches the data of those that come here, and tidies up after those that have ended. */
 export class Mover {
@@ -51,6 +61,8 @@ export class Mover {
   readonly #with: MoverCollaborators
   readonly #times: MoverTimes
   readonly #tasks = new Map<string, Task>()
+  /** The projects whose names this host may have blocked. */
+  readonly #blocking = new Set<string>()
   readonly #loop: Loop
 
   constructor(host: DataHost, collaborators: MoverCollaborators, times = TIMES) {
@@ -90,7 +102,10 @@ export class Mover {
       const abort = new AbortController()
       const ended: Promise<void> = Promise.resolve(before?.ended).then(async () => {
         if (project !== undefined && purpose !== '') await this.#work(project, abort.signal)
-        else if (this.#tasks.get(name)?.ended === ended) this.#tasks.delete(name)
+        else {
+          if (project === undefined) await this.#unblock(name, abort.signal)
+          if (this.#tasks.get(name)?.ended === ended) this.#tasks.delete(name)
+        }
       })
       this.#tasks.set(name, { purpose, abort, ended })
     }
@@ -106,7 +121,17 @@ export class Mover {
     if (move !== null && isRestoredAway(project, this.#host.node)) return `away ${move.id}`
     const kept = keptElsewhere(project, this.#host.node).map(({ key }) => key)
     const isPerCopy = modeOf(project).hasDataPerCopy && homes.some(({ node }) => node === this.#host.node)
+    const { node } = this.#host
+    // The volumes that were bound to a pool go with it.
+    const hasPool = this.#with.store.pools?.values.has(`${project.name}/${node}`)
+    const blocks =
+      move === null && (isBlockingHost(project, node) || ended.length > 0)
+        ? Object.values(namesToBlock(project, node))
+        : []
     return [
+      ...(blocks.length > 0 ? [JSON.stringify([blocks, hasPool])] : []),
+      ...(isRemoved(project) && this.#blocking.has(project.name) ? ['removed'] : []),
+      ...(project.movedFolders?.[node] ?? []).map(({ to }) => to),
       ...ended,
       ...starting,
       ...kept,
@@ -129,19 +154,41 @@ export class Mover {
     for (let attempt = 1; !signal.aborted; attempt++) {
       try {
         // After a start this node replays old records.
-        await store.refresh(callOf(signal))
+        await store.refresh(
+          step ? callOf(signal) : { signal, timeoutMs: attempt === 1 ? SETTLE_CALL_MS : CALL_MS },
+        )
         const latest = recordOn(store.projects.values.get(name), host.node)
         if (move && step) await this.#takeStep(project, move, step, signal)
         else if (latest) {
-          await host.marks.alone(name, () => updateMarks(host, latest, signal))
+          await host.marks.alone(name, () => this.#settle(latest, signal))
           if (latest.move === null) await writeProofs(host, latest, signal)
         }
         return
       } catch (err) {
-        if (attempt === ATTEMPTS_MIN) host.log.warn({ err, project: name }, `a move of "${name}" has to wait`)
-        await pause(step ? this.#times.retryMs : SETTLE_RETRY_MS, signal)
+        if (attempt === (step ? ATTEMPTS_MIN : WARN_ATTEMPT))
+          host.log.warn({ err, project: name }, `a move of "${name}" has to wait`)
+        const settleMs = attempt < QUICK_ATTEMPTS ? backoffMs(SETTLE_RETRY, attempt - 1) : SETTLE_LATER_MS
+        await pause(step ? this.#times.retryMs : settleMs, signal)
       }
     }
+  }
+
+  async #settle(project: Project, signal: AbortSignal): Promise<void> {
+    const host = this.#host
+    const marks = await updateMarks(host, project, signal)
+    if (host.names === undefined || project.move !== null) return
+    if (isRemoved(project)) return freeBlockedNames(host, project.name, signal)
+    this.#blocking.add(project.name)
+    await blockNames(host, project, marks ?? (await host.marks.read(project.name, signal)), signal)
+  }
+
+  /** A record may be gone before this host has seen its removal. Never rejects. */
+  async #unblock(project: string, signal: AbortSignal): Promise<void> {
+    const host = this.#host
+    if (!this.#blocking.delete(project)) return
+    await host.marks
+      .alone(project, () => freeBlockedNames(host, project, signal))
+      .catch((err) => host.log.warn({ err, project }, 'the names of a removed project stay blocked'))
   }
 
   async #takeStep(

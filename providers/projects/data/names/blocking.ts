@@ -1,0 +1,120 @@
+/*
+ * Blocks the names of a project on hosts that have no data under them, and on which somebody is likely to run `docker compose up`: the
+ * standby, a former holder, and a host with the Compose file. Call the functions that change something within `DataMarks.alone`. They
+ * throw ProjectError, DockerError or ResticError.
+ */
+
+import { posix } from 'node:path'
+import { isNamedForConfiguration, splitKey } from '../../model/data-keys.ts'
+import type { DataPlace, Project } from '../../model/project.ts'
+import { isOnAll, isRemoved, versionOf } from '../../model/record.ts'
+import type { DataHost } from '../data-host.ts'
+import { syncDisks } from '../file-systems.ts'
+import { lookAtDisk } from '../identity/owners.ts'
+import { pathsOf } from '../looking.ts'
+import type { ProjectMarks } from '../marks.ts'
+import { type DataLocations, groupsOf, holds, usualPlace, volumeLabels } from '../places.ts'
+import { homeOf } from '../settle.ts'
+import { BLOCKER_LABEL } from '../storage.ts'
+import { helperOf } from './renaming.ts'
+import { createBound, dropVolume, nowhereOf } from './volumes.ts'
+
+/** Returns the names under which plain Compose would create empty data on a host, by key; none if the project belongs there. */
+export function namesToBlock(project: Project, node: string): DataLocations {
+  const { name, partOf = name, homes, assignments, folders, placement } = project
+  const shape = versionOf(project, project.current)?.shape
+  const isHere =
+    homeOf(project, node) !== undefined ||
+    assignments.some((each) => each.node === node && each.role !== 'spare')
+  if (!shape || shape.isolation || isHere || homes.length === 0 || isRemoved(project) || isOnAll(placement))
+    return {}
+  const folder = folders?.[node]
+  const names = shape.data.flatMap((item): (readonly [string, DataPlace])[] => {
+    const { kind, rest } = splitKey(item.key)
+    if (item.scope !== 'local' || item.volume?.isExternal || item.volume?.hasDriver) return []
+    if (kind === 'volume') return [[item.key, usualPlace(partOf, item, '')]]
+    // A user creates a folder of configuration later, to have it deployed.
+    const isData = kind === 'folder' && folder !== undefined && !isNamedForConfiguration(rest)
+    return isData ? [[item.key, { path: posix.resolve(folder, rest) }]] : []
+  })
+  const outermost = groupsOf(Object.fromEntries(names)).map(([key]) => key)
+  return Object.fromEntries(names.filter(([key]) => outermost.includes(key)))
+}
+
+/** Tells whether the record alone shows that a host has names to block. */
+export function isBlockingHost({ standby, folders }: Project, node: string): boolean {
+  return standby?.node === node || folders?.[node] !== undefined
+}
+
+/** Blocks each free name once, so that a user who deletes a blocker can use its name. */
+export async function blockNames(
+  host: DataHost,
+  project: Project,
+  marks: ProjectMarks,
+  signal: AbortSignal,
+): Promise<void> {
+  const { node, storage } = host
+  const { name, homes } = project
+  const { blocked, kept, shown, used } = marks
+  if (project.move !== null) return
+  if (blocked && homeOf(project, node) !== undefined) return freeBlockedNames(host, name, signal)
+  const has = (places: DataLocations | undefined, place: DataPlace): boolean =>
+    Object.values(places ?? {}).some((each) => holds(each, place))
+  const wasBlocked = (place: DataPlace): boolean =>
+    has(blocked?.places, place) ||
+    (!has(shown?.places, place) &&
+      kept.some(({ movedTo, names }) => movedTo !== undefined && has(names, place)))
+  const wanted = Object.entries(namesToBlock(project, node)).filter(([, place]) => !wasBlocked(place))
+  const isDue = wanted.length > 0 && (isBlockingHost(project, node) || shown !== null || used !== null)
+  if (!isDue || !(await host.mayName?.(signal))) return
+  const paths = pathsOf(wanted.map(([, place]) => place))
+  const folder = project.folders?.[node] ?? '/'
+  const disk = paths.length > 0 ? await lookAtDisk(host, { own: [folder, ...paths] }, signal) : null
+  const isFree = async (place: DataPlace): Promise<boolean> => {
+    if ('volume' in place) return (await storage.volume(place.volume, signal)) === null
+    const [top, seen] = [disk?.sightings[folder], disk?.sightings[place.path]]
+    return (
+      seen?.content === 'missing' && top?.content !== 'missing' && seen.detours.length === top?.detours.length
+    )
+  }
+  const free = []
+  for (const entry of wanted) if (await isFree(entry[1])) free.push(entry)
+  if (free.length === 0) return
+  const holder = homes[0]?.node ?? ''
+  const target = nowhereOf(name, holder)
+  const links = free.flatMap(([, place]) => ('path' in place ? { name: place.path, target } : []))
+  if (links.length > 0) await helperOf(host).run('linkNames', [links, folder], signal)
+  for (const [key, place] of free) {
+    const labels = { ...volumeLabels(name, key), [BLOCKER_LABEL]: holder }
+    if ('volume' in place) await createBound(storage, { name: place.volume, device: target, labels }, signal)
+  }
+  await host.marks.write(
+    name,
+    'blocked',
+    { places: { ...blocked?.places, ...Object.fromEntries(free) } },
+    signal,
+  )
+  await syncDisks(signal)
+}
+
+/** Deletes the blockers of `blockNames`, once the project has come here or has been removed. */
+export async function freeBlockedNames(host: DataHost, project: string, signal: AbortSignal): Promise<void> {
+  const { storage, marks } = host
+  const { blocked } = await marks.read(project, signal)
+  if (!blocked) return
+  const places = Object.values(blocked.places)
+  for (const place of places)
+    if (
+      'volume' in place &&
+      (await storage.volume(place.volume, signal))?.Labels?.[BLOCKER_LABEL] !== undefined
+    )
+      await dropVolume(storage, project, place.volume, signal)
+  const paths = pathsOf(places)
+  const disk = paths.length > 0 ? await lookAtDisk(host, { own: paths }, signal) : null
+  const links = paths.flatMap((name) => {
+    const target = disk?.sightings[name]?.resolved ?? ''
+    return target.startsWith(nowhereOf(project, '')) ? { name, target } : []
+  })
+  if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
+  await marks.erase(project, 'blocked', signal)
+}
