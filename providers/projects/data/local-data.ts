@@ -4,7 +4,7 @@ import { unlessStatus } from '../../docker/engine/refusals.ts'
 import type { EditOrder, EditResult } from '../../restic/file-edits.ts'
 import { splitKey } from '../model/data-keys.ts'
 import { modeOf } from '../model/mode.ts'
-import { hasPools, isPooled } from '../model/pooled.ts'
+import { hasPools, isPooled, type PooledProject } from '../model/pooled.ts'
 import type { DataPlace, Home, Project } from '../model/project.ts'
 import { versionOf } from '../model/record.ts'
 import { TRASH_HINT } from '../model/trash.ts'
@@ -16,6 +16,7 @@ import type { DataHost } from './data-host.ts'
 import { recordedApart } from './declared.ts'
 import { mountPointOf, mountPoints, syncDisksSoon } from './file-systems.ts'
 import { whatHostLacks } from './fitness.ts'
+import { demandSameFolders, FolderStamps } from './identity/stamps.ts'
 import { itemsOf } from './items.ts'
 import { lookFor, pathsOf } from './looking.ts'
 import { leftMarkOf, type ProjectMarks, usedMark, usedPlace, wasUsed, withPlacementOf } from './marks.ts'
@@ -55,11 +56,13 @@ export class LocalData implements RunnerData {
   readonly #host: DataHost
   readonly #standbys: () => Standbys
   readonly #links: FolderLinks
+  readonly #stamps: FolderStamps
 
   constructor(host: DataHost, standbys: () => Standbys, links = new FolderLinks(host)) {
     this.#standbys = standbys
     this.#host = host
     this.#links = links
+    this.#stamps = new FolderStamps(host)
   }
 
   itemsOf(version: Version, signal: AbortSignal): Promise<readonly DataItem[]> {
@@ -124,7 +127,17 @@ export class LocalData implements RunnerData {
     places: DataLocations,
     signal: AbortSignal,
   ): Promise<void> {
-    if (!isPooled(project) || !showsNamesAtStart(project)) return
+    if (isPooled(project) && showsNamesAtStart(project))
+      await this.#showPool(project, version, places, signal)
+    await this.#stamps.note({ project, version, places }, signal)
+  }
+
+  async #showPool(
+    project: PooledProject,
+    version: Version,
+    places: DataLocations,
+    signal: AbortSignal,
+  ): Promise<void> {
     // The keeper tries again after the move, and reports a pool that fails.
     await this.#standbys()
       .keeperOf(project)
@@ -264,6 +277,7 @@ export class LocalData implements RunnerData {
       if (isThere || ifMissing === 'create') places[item.key] = place
     }
     await demandPresent(host, project, required, marks, signal)
+    await demandSameFolders(host, { project, version, places }, marks, signal)
     await witnessVolumes(host, project, places, marks, signal)
     // Only now, so that a refusal leaves nothing behind.
     await unblock(

@@ -107,7 +107,9 @@ function missing(
   const back =
     'volume' in place
       ? 'If you put it back, confirm that with --existing'
-      : 'Put it back, and the project starts'
+      : key.startsWith('folder:')
+        ? "If you have moved the project's folder, deploy from its new place. If you put a copy there, confirm that with --existing"
+        : 'Put it back, and the project starts'
   const remedy = isRecorded(node, project, key)
     ? `${back}. To restore the newest backup: ${restoreCommand(project, node)}. ${anew}`
     : 'Create it there, or choose another host'

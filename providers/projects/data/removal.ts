@@ -134,6 +134,7 @@ async function forget(
       ),
       'disks',
       'known',
+      'identity',
       ...(isEmpty ? (['used'] as const) : []),
     ],
     signal,

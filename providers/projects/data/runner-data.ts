@@ -81,7 +81,10 @@ export interface RunnerData {
     order: Omit<EditOrder, 'roots' | 'journals'>,
     signal: AbortSignal,
   ): Promise<EditResult>
-  /** Makes the user's names lead to the data of a pool, if `open` has left that until the containers start. Never rejects. */
+  /**
+   * Does what `open` has left until the containers start: it makes the user's names lead to the data of a pool, and notes the stamps of
+   * the folders. Never rejects.
+   */
   showNames(
     project: Project,
     version: Version,

@@ -1,6 +1,8 @@
 import type { AccountEntry, Inventory } from '../../../../providers/projects/data/account/account.ts'
 import type { DeletionOrder } from '../../../../providers/projects/data/account/deletion.ts'
 import type { Intent } from '../../../../providers/projects/data/account/users.ts'
+import type { FolderAnswer } from '../../../../providers/projects/data/identity/examining.ts'
+import type { FolderQuestion as DeployedFolder } from '../../../../providers/projects/data/identity/facts.ts'
 import type { Recovered } from '../../../../providers/projects/data/trash/recovery.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { type DataPlace, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
@@ -31,6 +33,7 @@ export type AccountQuestion =
   | RefusalQuestion
   | { readonly kind: 'inventory'; readonly records: readonly string[]; readonly isMeasured: boolean }
   | { readonly kind: 'stored'; readonly targets: readonly string[] }
+  | ({ readonly kind: 'identity' } & DeployedFolder)
   | { readonly kind: 'folders'; readonly folders: readonly FolderQuestion[] }
   | ({ readonly kind: 'delete' } & DeletionOrder)
   | { readonly kind: 'erase' | 'recover'; readonly project: string; readonly id: string }
@@ -102,6 +105,21 @@ export class AccountHosts {
   ): Promise<readonly (FolderState | null)[] | 'unsupported'> {
     const answer = await this.#ask(node, { kind: 'folders', folders }, ASK_MS, signal).catch(() => null)
     return answer === 'unsupported' || Array.isArray(answer) ? answer : []
+  }
+
+  /**
+   * Asks one host whose data the names of a deploy lead to. Returns null if it has no helper, or runs an earlier release.
+   * @throws ProjectError `PRJ_REFUSED` if the host is away or cannot tell
+   */
+  async folderVerdict(
+    node: string,
+    question: DeployedFolder,
+    signal: AbortSignal,
+  ): Promise<FolderAnswer | null> {
+    return (
+      ((await this.#ask(node, { kind: 'identity', ...question }, ASK_MS, signal)) as FolderAnswer | null) ??
+      null
+    )
   }
 
   /** Returns null also if the host does not answer: it checks again before it changes anything. Never rejects. */

@@ -9,6 +9,7 @@ import { mountRefusal, targetRefusal } from '../../../../providers/projects/data
 import { withSizes } from '../../../../providers/projects/data/account/sizes.ts'
 import { refusalFor, removalRefusal, usersOfData } from '../../../../providers/projects/data/account/users.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
+import { examineFolder } from '../../../../providers/projects/data/identity/examining.ts'
 import { poolsOf } from '../../../../providers/projects/data/standby/found-pools.ts'
 import { readTrash } from '../../../../providers/projects/data/trash/entries.ts'
 import { eraseEntry } from '../../../../providers/projects/data/trash/erasure.ts'
@@ -70,6 +71,8 @@ export async function answerAccount(
         throw new ProjectError('PRJ_REFUSED', 'it runs Podman, or its agent runs in a container')
       return inventories.run(() => helper.run('listStored', [data.dataDir(), question.targets], signal))
     }
+    case 'identity':
+      return examineFolder(data, question, signal)
     case 'folders': {
       const helper = data.names?.()
       return helper && (await helper.isAvailable(signal))

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { FolderAnswer } from '../../../../providers/projects/data/identity/examining.ts'
 import type { DataSurvey } from '../../../../providers/projects/data/survey.ts'
 import type { FormedGroup } from '../../../../providers/projects/groups/forming.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
@@ -52,6 +53,8 @@ export interface DeployInquiry {
   readonly addressUse?: string | null
   /** What hosts have against its mounts, or against the conversion of its data. */
   readonly hostRefusals?: readonly HostRefusal[]
+  /** Whose data its names lead to, by the hosts that were asked. */
+  readonly folderAnswers?: ReadonlyMap<string, FolderAnswer>
   readonly edits?: EditsInquiry
   /** Its services and why they stay together, if the new version is split and has this group. */
   readonly group?: FormedGroup | undefined

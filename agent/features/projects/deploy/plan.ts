@@ -38,6 +38,7 @@ import { withFolder } from './folders.ts'
 import { knownItems } from './image-volumes.ts'
 import { type DeployInquiry, storedBundle } from './inquiry.ts'
 import { memoryNotes } from './memory-notes.ts'
+import { folderRemarks, withFollowedFolders } from './moved-folders.ts'
 import { notesOf, type PlanRemarks } from './notes.ts'
 import type { WriteDecision } from './records.ts'
 import { unchosenRefusal } from './refilled.ts'
@@ -174,7 +175,11 @@ function changeOf(
     return {
       old,
       next: withFolder(
-        withNewFolders(withCreatable(withAdoptable(next, inquiry, cluster), inquiry), inquiry, hosts),
+        withFollowedFolders(
+          withNewFolders(withCreatable(withAdoptable(next, inquiry, cluster), inquiry), inquiry, hosts),
+          inquiry,
+          cluster,
+        ),
         old,
         context.node,
         request,
@@ -200,6 +205,7 @@ function remarksOf(
 ): PlanRemarks {
   const { old, next, hosts } = change
   const found = surveyRemarks(inquiry, next, hosts, cluster)
+  const folders = folderRemarks(inquiry, old, hosts)
   const own = ownDataRemarks(inquiry, next, context.node, cluster)
   const data = dataRemarksByHost(inquiry, change, cluster)
   const variables = variableRemarks(inquiry, change, cluster)
@@ -245,6 +251,7 @@ function remarksOf(
   ]
   return {
     refusals: [
+      ...folders.refusals,
       ...found.refusals,
       ...own.refusals,
       ...data.refusals,
@@ -258,6 +265,7 @@ function remarksOf(
     ],
     notes: [
       ...notesOnChecks(inquiry.analysis.checks, next.healthyWithinMs),
+      ...folders.notes,
       ...found.notes,
       ...own.notes,
       ...editNotes(inquiry, next, context.node),

@@ -3,12 +3,13 @@ import { areOverlapping, itemText, selectorOf } from '../../../../providers/proj
 import { excludedOf, needsInclude } from '../../../../providers/projects/model/pool-contents.ts'
 import { dataHolderOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
-import { isRemoved } from '../../../../providers/projects/model/record.ts'
+import { isRemoved, without } from '../../../../providers/projects/model/record.ts'
 import type { NoteKind } from '../../../../providers/projects/spec/note-kinds.ts'
 import { quotedPlace } from '../api/detail.ts'
 import type { DeployChange } from './effects.ts'
 import { declaredVolumes, knownItems } from './image-volumes.ts'
 import type { DeployInquiry } from './inquiry.ts'
+import { newToPool } from './moved-folders.ts'
 import type { PlanRemarks } from './notes.ts'
 import { poolNotes } from './pool-notes.ts'
 
@@ -79,7 +80,16 @@ export function standbyRemarks(
       `the project had a standby, and continues with the data and snapshots in its pool on ${dataHolderOf(next)}`,
     )
   if (!found) return remarks
-  for (const { node, places } of survey?.homes ?? [])
+  const brought = newToPool(survey, found)
+  for (const [key, place] of Object.entries(brought))
+    note(`${quotedPlace(place, key)} on ${found.node} is new to the pool, and is copied into it`)
+  const others = (survey?.homes ?? [])
+    .map(({ node, places }) => ({
+      node,
+      places: node === found.node ? without(places, ...Object.keys(brought)) : places,
+    }))
+    .filter(({ places }) => Object.keys(places).length > 0)
+  for (const { node, places } of others)
     refuse(
       `"${name}" has data in the pool "${found.pool}" on ${found.node}, and other data on ${node}: ${Object.entries(
         places,
@@ -88,7 +98,7 @@ export function standbyRemarks(
         .join(', ')}`,
       survey?.excluded?.some((key) => key in places)
         ? `it was excluded from the standby, so keep it out with ${[...new Set(survey.excluded)].map((key) => `--standby-exclude ${selectorOf(key)}`).join(' ')}`
-        : `save and delete the data that you do not want (\`constellation projects data ${name}\` lists them), or deploy under another name with --name`,
+        : `to go on with the pool, rename those folders and remove those volumes; data under a name that the pool has never had are copied into it from ${found.node}. To go on without the pool, deploy under another name with --name`,
     )
   if (found.base !== null)
     note(

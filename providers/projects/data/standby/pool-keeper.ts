@@ -412,5 +412,10 @@ function awaitsConversion({ move }: Project, node: string): boolean {
 
 /** Returns a text that changes whenever the user's names may have to lead to other data. */
 function namesStateOf(project: Project): string {
-  return [epochOf(project), project.current, Object.keys(project.homes[0]?.places ?? {}).length].join()
+  return [
+    epochOf(project),
+    project.current,
+    Object.keys(project.homes[0]?.places ?? {}).length,
+    JSON.stringify(project.movedFolders),
+  ].join()
 }

@@ -78,7 +78,7 @@ const DEPLOY_OPTIONS = {
     Type.Array(Type.String({ maxLength: 253, pattern: '^[\\w.-]+$' }), {
       maxItems: 100,
       description:
-        'With a copy on all hosts: the hosts that join even if plain Compose has other services, images or values there',
+        "The hosts whose data are taken although they are a copy or another project's. With a copy on all hosts, they also join if plain Compose has other services, images or values there",
     }),
   ),
   acceptLosses: Type.Optional(

@@ -128,7 +128,7 @@ export function deployCommand(io: CliIo): Command {
     )
     .option(
       '--adopt <host>',
-      'with --on all, replace plain Compose there even if its images or values differ; repeatable',
+      "take the data there although they are a copy or another project's; with --on all, also replace plain Compose that differs; repeatable",
       repeated,
     )
     .option('-y, --yes', 'do not ask if a setting in the file deletes data or snapshots')

@@ -14,6 +14,7 @@ import { LEVEL } from '../../../../cluster/levels/table.ts'
 import { badRequest } from '../../../../http/base/errors.ts'
 import type { ProjectsContext } from '../../api/context.ts'
 import type { DeployInquiry, ProjectInquiry } from '../inquiry.ts'
+import { followedHomes } from '../moved-folders.ts'
 import {
   choiceOf,
   type FolderCandidate,
@@ -166,10 +167,11 @@ function sortOut(
 
 function rootsOf(
   { store }: ProjectsContext,
-  { name, survey, standby, request }: DeployInquiry,
+  inquiry: DeployInquiry,
   key: string,
 ): ReadonlyMap<string, string> {
-  const { homes: recorded = [] } = store.projects.values.get(name) ?? {}
+  const { name, survey, standby, request } = inquiry
+  const recorded = followedHomes(store.projects.values.get(name)?.homes ?? [], inquiry)
   const on = request.placement?.on
   const surveyed = (survey?.homes ?? []).filter(({ node }) => on?.kind !== 'nodes' || on.nodes.includes(node))
   const homes = recorded.length > 0 ? recorded : standby.found ? [standby.found] : surveyed

@@ -173,12 +173,12 @@ function idleChoices({ request, analysis, edits }: DeployInquiry): Refusal[] {
 
 /** The files of a folder that is not compared stay with the caller, so the project would begin without them unless its hosts have it. */
 function unshipped({ request, survey, edits }: DeployInquiry, project: Project | null): Refusal[] {
-  const homes = project?.homes ?? survey?.homes ?? []
+  const homes: Project['homes'] = project?.homes ?? survey?.homes ?? []
   return (request.filledFolders ?? []).flatMap(({ key, where, message, remedy }): Refusal | [] => {
     const finding = edits?.findings.find((each) => each.key === key)
     const isOnHosts =
       project?.excluded?.some((each) => each.key === key && each.place !== undefined) ||
-      (homes.length > 0 && homes.every(({ places }) => Object.hasOwn(places, key)))
+      (homes.length > 0 && homes.every(({ places, brings }) => Object.hasOwn({ ...places, ...brings }, key)))
     if (isOnHosts || finding?.kind === 'compared' || choiceOf(request, key, '') === 'keep') return []
     if (finding?.kind === 'live' && finding.folder && project && modeOf(project).hasDataPerCopy) return []
     const caveat = `${shown(key)} counts as configuration, so this deploy and later ones copy its files to the host`

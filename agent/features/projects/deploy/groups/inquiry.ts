@@ -26,6 +26,7 @@ import { inquireCoverage } from '../../confirmed-writes/plan.ts'
 import { withSplitNetworks } from '../../networks/plan.ts'
 import { planSubnets } from '../../networks/subnets.ts'
 import type { DeployInquiry, ProjectInquiry, WholeInquiry } from '../inquiry.ts'
+import { inquireFolders } from '../moved-folders.ts'
 import { inquireRefilled } from '../refilled.ts'
 import { declaredInForce } from '../settings/in-force.ts'
 import { appliedFlags } from '../settings/kept-hosts.ts'
@@ -68,7 +69,8 @@ export async function inquireGroups(
     const refilled = inquireRefilled(context, name, shape, signal)
     const survey =
       shape === analysis.shape ? whole.survey : await surveyFor(context, name, shape, request, signal)
-    const group = { ...part, ...(await inquireStandby(context, { ...part, survey }, signal)) }
+    const examined = { ...part, ...(await inquireFolders(context, { ...part, survey }, signal)) }
+    const group = { ...examined, ...(await inquireStandby(context, examined, signal)) }
     return {
       ...group,
       ...(await inquireCoverage(context, group)),

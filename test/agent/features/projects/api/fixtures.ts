@@ -178,6 +178,7 @@ export function projectsOver(client: ConsensusClient) {
     survey: async () => ({ ...surveyOf(new Map(), []), ...world.survey }),
     accounts: {
       inventories: async () => world.account,
+      folderVerdict: async () => null,
       folderStates: (_node, folders) => Promise.all(folders.map((each) => folderState(each))),
       refusal: async (node, question) => world.refusal(node, question),
       delete: async (_entry, { id }) => void world.deleted.push(id),
