@@ -73,6 +73,8 @@ export interface SharedItem {
   readonly otherKey: string
   /** The data were in this record's pool, so the other has none of its own until a user changes its `Home.acceptedAt` from this value. */
   readonly lent?: { readonly acceptedAt: string | null }
+  /** The pool has left only because that host shut down, so the scheduler moves it back once, when the host has returned. */
+  readonly returns?: true
 }
 
 /** A data item that `--standby-exclude` keeps out of the pool. Any other host mounts a folder or volume of its own in its place. */

@@ -1,6 +1,7 @@
 /* A recovery from a lost host separates the projects that have shared data there. The product must say so. */
 
 import type { Host } from '../../real/hosts/host.ts'
+import { until } from '../../until.ts'
 import { type Backup, mountsOf, type Project } from '../model.ts'
 import { fits, violation } from '../oracle.ts'
 import type { Play, Result } from '../play.ts'
@@ -65,6 +66,9 @@ export async function reunite(play: Play): Promise<void> {
     for (const borrower of new Set(lent.flatMap((store) => model.sharersOf(store, lender)))) {
       const host = await holderOf(play, borrower)
       if (host === undefined || host === holder) continue
+      // After an orderly stop of that host, the lender returns by itself as soon as the host has a current copy.
+      const isBack = async () => (await play.watch.detail(lender))?.standby?.holder === host
+      if (borrower.deployed !== null && (await until(isBack, { within: 30_000 }).catch(() => false))) continue
       if (borrower.deployed !== null) await requireFinding(play, lender, borrower)
       if (!(await play.change(lender, `projects move ${lender.name} ${host}`)).isDone)
         borrower.mustRun = false

@@ -17,6 +17,7 @@ import { whyUnfitStandby } from '../fitness.ts'
 import { wayBackOf } from '../way-back.ts'
 import { nextStandbyOf, poolReportOf, whyNotStandby } from './choosing.ts'
 import { divergenceOf } from './newer-data.ts'
+import { hostToReturnTo, withoutReturn } from './reunion.ts'
 
 /* Begins the operations on the pool of a project with a standby. `../operations/` takes their steps. */
 
@@ -63,7 +64,7 @@ export function failedMoveOf(project: Project, cluster: Cluster): string | null 
   return wouldRepeat || !isShuttingDown(cluster, dataHolderOf(project)) ? last.of : null
 }
 
-/** Begins the moves that no command begins: the conversions that a deploy has asked for, and the switchover from a cordoned holder. */
+/** Begins the moves that no command begins: the conversions that a deploy has asked for, the switchover from a cordoned holder, and the return after a reboot. */
 export function beginPoolMove(project: Project, cluster: SchedulerView): Project {
   const { standby, current } = project
   if (standby === undefined || current === null) return project
@@ -77,7 +78,7 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
     return withPoolMove(project, { kind: 'release' }, cluster)
   if (!mayBegin('drain', project)) return project
   const to = successorOfCordoned(project, cluster)
-  if (to === null) return project
+  if (to === null) return beginReunion(project, cluster)
   const failed = failedMoveOf(project, cluster)
   // The stopwatch bounds the pause if the clock of a former scheduler was ahead.
   if (failed !== null && cluster.lasted(`cordoned ${failed}`) < SWITCHOVER_RETRY_MS) return project
@@ -86,6 +87,14 @@ export function beginPoolMove(project: Project, cluster: SchedulerView): Project
     { kind: 'switchover', to, ...wayBackOf(project, dataHolderOf(project), 'move', cluster) },
     cluster,
   )
+}
+
+/** Moves a pool back to the host whose shutdown has taken it from another project. A second attempt is left to the user. */
+function beginReunion(project: Project, cluster: SchedulerView): Project {
+  const to = hostToReturnTo(project, cluster)
+  if (to === null) return project
+  const wayBack = wayBackOf(project, dataHolderOf(project), 'move', cluster)
+  return withPoolMove(withoutReturn(project), { kind: 'switchover', to, ...wayBack }, cluster)
 }
 
 /**

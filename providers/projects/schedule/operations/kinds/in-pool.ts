@@ -7,6 +7,7 @@ import { hasWritesOf, snapshotsIn } from '../../../model/snapshots.ts'
 import { currentReport, isShuttingDown } from '../../cluster.ts'
 import { verdictOnTarget } from '../../fitness.ts'
 import { poolReportOf, shutdownMarkOf } from '../../standby/choosing.ts'
+import { withReturnNoted } from '../../standby/reunion.ts'
 import { whyUnreadable } from '../../unreadable.ts'
 import { awaitsReturn } from '../../way-back.ts'
 import type { Abort, Operation, Rules, Undo } from '../rules.ts'
@@ -42,7 +43,10 @@ const IN_POOL: Rules = {
       const { standby } = project
       if (standby === undefined) return project
       return switched(
-        { ...withSharingNoted(project, move.from, cluster.projects), standby },
+        {
+          ...withReturnNoted(withSharingNoted(project, move.from, cluster.projects), move, cluster),
+          standby,
+        },
         move,
         report,
         cluster,

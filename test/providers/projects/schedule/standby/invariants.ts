@@ -167,11 +167,12 @@ export class Invariants {
     return fitness?.version === this.#model.project?.current ? (fitness?.obstacle ?? null) : null
   }
 
-  #begun({ standby, wanted, current }: Project, { kind, from, to, undoes }: Move): void {
+  #begun({ standby, wanted, current, shared }: Project, { kind, from, to, undoes }: Move): void {
     const holder = this.#model.host(from)
     if (kind === 'switchover' && !undoes) {
       const { node, version } = standby?.failedStart ?? {}
-      demand(holder.isCordoned, 'the project moves unasked')
+      const isAwaited = shared?.some((item) => item.node === to) === true
+      demand(holder.isCordoned || isAwaited, 'the project moves unasked')
       demand(node !== to || version !== current, 'a cordon repeats a switchover that has failed')
     }
     if (kind !== 'takeover') return

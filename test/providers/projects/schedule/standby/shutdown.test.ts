@@ -1,7 +1,9 @@
 import t from 'tap'
+import { separatedItems } from '../../../../../providers/projects/data/account/sharing.ts'
 import { epochOf } from '../../../../../providers/projects/model/pooled.ts'
 import { isHandedOver } from '../../../../../providers/projects/schedule/shutdown.ts'
 import { restored } from '../../../../../providers/projects/schedule/standby/commands.ts'
+import { projectOf, shapeOf } from '../../data/records.ts'
 import { StandbyModel } from './model.ts'
 import { shutDown } from './shutdowns.ts'
 import { failNextStart, repair } from './trials.ts'
@@ -40,6 +42,30 @@ t.test(
     t.equal(model.pass(30).set('n1', 'up').pass(30).running, 'n1:1')
   },
 )
+
+/** The project `blog` on n1 mounts the volume of the pool. */
+async function withReader(model: StandbyModel): Promise<StandbyModel> {
+  const shape = await shapeOf({ web: ['lent:/x'] })
+  const places = { 'volume:lent': Object.values(model.record.homes[0].places)[0] }
+  model.others = [projectOf('blog', shape, { current: 1, homes: [{ node: 'n1', places }] })]
+  return model
+}
+
+t.test('a pool that a reboot has taken from another project returns with its host, once', async (t) => {
+  const model = await withReader(ready())
+  // The holder refuses the switchover, because the other project uses the data.
+  const { record, nowMs } = model
+  const refused = { of: 's1', kind: 'switchover', result: 'failed', text: 'blog uses the data', atMs: nowMs }
+  model.command(() => ({ ...record, outcomes: [...record.outcomes, refused] }))
+  shutDown(model, { n1: 0 })
+  t.equal(model.pass(60).running, 'n2:1')
+  t.match(model.record.outcomes.at(-1), { kind: 'takeover' })
+  t.equal(model.set('n1', 'up').pass(90).running, 'n1:1')
+  t.same(separatedItems(model.record, model.cluster.projects), [])
+
+  const cut = (await withReader(ready())).set('n1', 'off').pass(60)
+  t.equal(cut.set('n1', 'up').pass(90).running, 'n2:1', 'after a power cut the user decides')
+})
 
 t.test('hosts that shut down at once move nothing', async (t) => {
   const model = ready()

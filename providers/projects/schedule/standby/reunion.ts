@@ -1,0 +1,43 @@
+/*
+ * A holder refuses a switchover while another project mounts its data, so after its shutdown the standby takes over, and the other
+ * project cannot start at the next boot. These functions have the pool return to that host. After a failure of the host the user
+ * decides instead, because it may have unsent writes and may fail again.
+ */
+
+import { awaitedItems } from '../../data/account/sharing.ts'
+import { dataHolderOf, isPooled } from '../../model/pooled.ts'
+import type { Move, Project } from '../../model/project.ts'
+import { without } from '../../model/record.ts'
+import { type Cluster, isShuttingDown, type SchedulerView, statusOf } from '../cluster.ts'
+import { whyUnfitStandby } from '../fitness.ts'
+import { hasCurrentCopy, shutdownMarkOf, whyNotStandby } from './choosing.ts'
+
+/** How long a host must have been back if another one has become the standby meanwhile. */
+const SETTLED_MS = 30_000
+
+/** Marks the shared items that a takeover takes from a holder which has shut down. Any other operation on the pool ends such marks. */
+export function withReturnNoted(project: Project, { kind, from }: Move, cluster: Cluster): Project {
+  if (kind !== 'takeover' || shutdownMarkOf(project, cluster) === null) return withoutReturn(project)
+  const shared = project.shared?.map((item) =>
+    item.node === from ? { ...item, returns: true as const } : item,
+  )
+  return shared === undefined ? project : { ...project, shared }
+}
+
+export function withoutReturn(project: Project): Project {
+  const shared = project.shared?.map((item) => without(item, 'returns'))
+  return shared === undefined ? project : { ...project, shared }
+}
+
+/** Returns the host that is back from its shutdown, has a project that waits for the pool, and can take it now; otherwise null. */
+export function hostToReturnTo(project: Project, cluster: SchedulerView): string | null {
+  if (!isPooled(project) || !project.shared?.some(({ returns }) => returns)) return null
+  const node = awaitedItems(project, cluster.projects).find(({ returns }) => returns)?.node
+  if (node === undefined || statusOf(cluster, node) !== 'up' || isShuttingDown(cluster, node)) return null
+  if (whyNotStandby(project, dataHolderOf(project), node, cluster) !== null) return null
+  const isReady =
+    project.standby.node === node
+      ? hasCurrentCopy(project, node, cluster) && whyUnfitStandby(project, node, cluster) === null
+      : cluster.lasted(`returned ${node}`) >= SETTLED_MS
+  return isReady ? node : null
+}
