@@ -10,6 +10,7 @@ import { versionOf } from '../model/record.ts'
 import { TRASH_HINT } from '../model/trash.ts'
 import type { Bundle, DataItem, FileOwner, Version } from '../model/version.ts'
 import { noteReplacedPools } from './account/notes.ts'
+import { listBoundPaths } from './bound-files.ts'
 import { dataChanges } from './changes.ts'
 import { type Choice, choicesOf, formerlyDeclared, type HostHistory, withPlaces } from './choices.ts'
 import type { DataHost } from './data-host.ts'
@@ -195,7 +196,17 @@ export class LocalData implements RunnerData {
     const journals = isPooled(project)
       ? posix.join(this.#standbys().keeperOf(project).pool.files.path, 'live', EDITS_FOLDER)
       : posix.join(this.#host.dataDir(), EDITS_FOLDER, project.name)
-    return helperOf(this.#host).edit({ ...order, roots: Object.fromEntries(roots), journals }, signal)
+    const names = new Set(order.edits.map(({ path }) => posix.basename(path)))
+    const writes = !order.isDryRun && names.size > 0
+    const boundPaths = writes ? await listBoundPaths(this.#host.storage, project.name, names, signal) : []
+    return helperOf(this.#host).edit(
+      { ...order, roots: Object.fromEntries(roots), journals, boundPaths },
+      signal,
+    )
+  }
+
+  async renewDeploySnapshot(project: Project, signal: AbortSignal): Promise<void> {
+    if (isPooled(project)) await this.#standbys().renewDeploySnapshot(project, signal)
   }
 
   async replicate(project: Project, signal: AbortSignal): Promise<void> {

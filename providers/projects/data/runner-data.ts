@@ -91,6 +91,8 @@ export interface RunnerData {
     places: Readonly<Record<string, DataPlace>>,
     signal: AbortSignal,
   ): Promise<void>
+  /** Creates the snapshot from before the rollout again, if `open` has just created it. Call it before the new version writes. Never rejects. */
+  renewDeploySnapshot(project: Project, signal: AbortSignal): Promise<void>
   /** Waits a bounded time until the standby of a project, if it has one, has all writes so far. Never rejects. */
   replicate(project: Project, signal: AbortSignal): Promise<void>
   /** Returns `Pool.cgroupParent` for a project whose data are in a pool; otherwise null. @throws DockerError */

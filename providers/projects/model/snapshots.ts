@@ -75,15 +75,16 @@ export function misdatedAt(
   return end === -1 ? later : later.slice(0, end)
 }
 
-/** Returns the snapshot from before a version first started. */
+/** Returns the snapshot from before a version first started. An update creates it a second time once the old containers have stopped. */
 export function snapshotBeforeVersion(
   snapshots: readonly PoolSnapshot[],
   version: number,
   inheritedUntilMs: number,
 ): PoolSnapshot | undefined {
-  return snapshots.find(
+  const all = snapshots.filter(
     (each) => each.kind === 'deploy' && each.atMs > inheritedUntilMs && each.version === version,
   )
+  return all.findLast(({ epoch }) => epoch === all[0]?.epoch)
 }
 
 /**
@@ -97,9 +98,14 @@ export function historyIn(snapshots: readonly PoolSnapshot[], nowMs: number): re
       nowMs - atMs > forMs ? -1 : Math.floor(atMs / everyMs)
     return [...Map.groupBy(sent, periodOf).values()].map((period) => period.at(-1))
   })
-  const labelled = ['deploy', 'replaced'].flatMap((kind) =>
-    sent.filter((each) => each.kind === kind).slice(-LABELLED_KEPT),
+  const deploys = Map.groupBy(
+    sent.filter(({ kind }) => kind === 'deploy'),
+    ({ epoch, version }) => `${epoch} ${version}`,
   )
+  const labelled = [
+    [...deploys.values()].map((twins) => twins.at(-1)),
+    sent.filter(({ kind }) => kind === 'replaced'),
+  ].flatMap((ofKind) => ofKind.slice(-LABELLED_KEPT))
   const kept = new Set([...periodic, ...labelled])
   return snapshots.filter((each) => kept.has(each))
 }

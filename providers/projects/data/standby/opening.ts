@@ -1,6 +1,6 @@
 import { PoolError } from '../../../pools/errors.ts'
 import { NotYet } from '../../model/errors.ts'
-import { dataHolderOf, epochOf } from '../../model/pooled.ts'
+import { dataHolderOf, epochOf, type PooledProject } from '../../model/pooled.ts'
 import { versionOf } from '../../model/record.ts'
 import { snapshotsIn } from '../../model/snapshots.ts'
 import type { ProjectStore } from '../../model/store.ts'
@@ -28,6 +28,8 @@ export interface TakeoverWitnesses {
 }
 
 const CONFIRM_MS = 3_000
+/** The snapshots from before a version that has not written yet. After a restart of the agent nobody knows that, so the first one stays. */
+const renewable = new WeakMap<ProjectPool, { readonly version: number; readonly epoch: number }>()
 
 /**
  * Checks that this host is still the holder. The lease does not show that, because a successor gives it back when it is disarmed.
@@ -72,7 +74,12 @@ export async function openPool(pool: ProjectPool, opening: PoolOpening): Promise
     }
     return await pool.alone(signal, async () => {
       await pool.activate(project, signal)
-      if (lacksDeploySnapshot(pool, opening)) await pool.preserve(project, 'deploy', version, signal)
+      if (lacksDeploySnapshot(pool, opening)) {
+        await pool.preserve(project, 'deploy', version, signal)
+        // With two versions side by side, the new one and its migrations write long before the old one stops.
+        if (project.rollout?.strategy.kind === 'rolling')
+          renewable.set(pool, { version, epoch: epochOf(project) })
+      }
       const places = await openItems(pool, project, [...items, ...(await continuedIn(pool, opening))], signal)
       const shape = versionOf(project, version)?.shape
       return shape === undefined ? places : withVolumeNames({ pool, project, shape }, places, signal)
@@ -85,6 +92,25 @@ export async function openPool(pool: ProjectPool, opening: PoolOpening): Promise
 /** Throws an error again, as NotYet if the pool only cannot be reached yet. */
 export function awaitPool(error: unknown): never {
   throw error instanceof PoolError && error.code === 'POOL_AWAY' ? new NotYet(error.message) : error
+}
+
+/** Creates the snapshot of `openPool` once more, with the writes since. It does so only once for a version, and never rejects. */
+export async function renewDeploySnapshot(
+  pool: ProjectPool,
+  project: PooledProject,
+  signal: AbortSignal,
+): Promise<void> {
+  const first = renewable.get(pool)
+  renewable.delete(pool)
+  if (first === undefined || first.version !== project.rollout?.to || first.epoch !== epochOf(project)) return
+  await pool
+    .alone(signal, () => pool.preserve(project, 'deploy', first.version, signal))
+    .catch((err) =>
+      pool.host.log.warn(
+        { err, project: project.name },
+        'the snapshot from before this deploy lacks the last writes of the old version',
+      ),
+    )
 }
 
 function lacksDeploySnapshot(

@@ -29,6 +29,7 @@ import {
   awaitPool,
   openPool,
   type PoolOpening,
+  renewDeploySnapshot,
   requireStillHolder,
   type TakeoverWitnesses,
 } from './opening.ts'
@@ -111,6 +112,11 @@ export class Standbys {
     await this.#requireNewest(opening)
     await this.shutdownMarks.withdraw(opening.project.name, opening.isUnderLease)
     return openPool(this.keeperOf(opening.project).pool, opening).finally(this.#with.onChange)
+  }
+
+  /** As `RunnerData.renewDeploySnapshot`. */
+  renewDeploySnapshot(project: PooledProject, signal: AbortSignal): Promise<void> {
+    return renewDeploySnapshot(this.keeperOf(project).pool, project, signal)
   }
 
   /** Checks for another project that the user's names lead to the current data of a pool. @throws NotYet */

@@ -37,6 +37,8 @@ export interface UpdateProgress extends StopNotices {
   /** The update only recreates what is missing from a copy that was ready before. */
   readonly isRepair: boolean
   readonly wasDown: (ms: number) => void
+  /** Runs what stops old containers, and resolves when the new version may write to the data. */
+  readonly beforeWrites: (stop: () => Promise<void>, signal: AbortSignal) => Promise<void>
 }
 
 /**
@@ -68,8 +70,8 @@ export class Replacement {
   async start(signal: AbortSignal): Promise<void> {
     const context = this.#context
     const { service, plan, stopsFirst } = this.#goal
-    const { started, isRepair, tell } = this.#progress
-    let all = await context.containers.list(signal)
+    const { started, tell, beforeWrites } = this.#progress
+    const all = await context.containers.list(signal)
     this.containers = this.#among(all)
     const isJoined = plan.services.some(({ joins }) => joins.includes(service.name))
     const isDone = context.saved.now.done.includes(this.inputs)
@@ -78,28 +80,10 @@ export class Replacement {
       this.containers = []
       return
     }
-    if (this.containers.length < service.replicas) {
-      const scale = this.#othersIn(all).length + service.replicas
-      await createContainers(context, this.#goal, new Map([[service, scale]]), signal)
-      all = await context.containers.list(signal)
-      this.containers = this.#among(all)
-      if (this.containers.length < service.replicas)
-        throw new ProjectError('PRJ_FAILED', `Compose has not created the containers of "${service.name}"`)
-    }
-    this.#onTrial = this.containers.filter((container) => {
-      const { isKept = false, isFinished = false } = context.tracked(container) ?? {}
-      return !isKept || (isFinished && container.exitCode !== 0 && !isRepair)
-    })
+    // A service that keeps its containers writes nothing new, and must not use up the snapshot.
+    if (this.containers.length >= service.replicas && this.#untried().length === 0) return
+    await beforeWrites(() => this.#prepare(all, signal), signal)
     if (this.#onTrial.length === 0) return
-    this.#downSinceMs = this.#progress.stoppedAtMs.get(service.name) ?? null
-    const old = this.#othersIn(all)
-    const running = old.filter(({ isUp }) => isUp)
-    this.#replaces = old.some((each) => context.tracked(each)?.isProven && !context.tracked(each)?.isFinished)
-    await context.saved.track(this.#onTrial, { ...this.#description, isKept: false, isFinished: false })
-    // New containers receive no requests until they are healthy, unless no other container could answer.
-    const isHeld = this.#goal.share !== null || (running.length > 0 && !stopsFirst)
-    await context.steer(this.#onTrial, isHeld ? 'none' : null)
-    if (stopsFirst) await this.#makeRoom(old, all, signal)
     tell(`starting "${service.name}" of version ${plan.version.number}`)
     started.add(service.name)
     for (const container of this.#onTrial) {
@@ -110,6 +94,32 @@ export class Replacement {
       await context.start(container, signal)
       context.with.traffic.started(container.id)
     }
+  }
+
+  /** Creates the missing containers, and stops the old ones that are in their way. */
+  async #prepare(listed: readonly ProjectContainer[], signal: AbortSignal): Promise<void> {
+    const context = this.#context
+    const { service, stopsFirst } = this.#goal
+    let all = listed
+    if (this.containers.length < service.replicas) {
+      const scale = this.#othersIn(all).length + service.replicas
+      await createContainers(context, this.#goal, new Map([[service, scale]]), signal)
+      all = await context.containers.list(signal)
+      this.containers = this.#among(all)
+      if (this.containers.length < service.replicas)
+        throw new ProjectError('PRJ_FAILED', `Compose has not created the containers of "${service.name}"`)
+    }
+    this.#onTrial = this.#untried()
+    if (this.#onTrial.length === 0) return
+    this.#downSinceMs = this.#progress.stoppedAtMs.get(service.name) ?? null
+    const old = this.#othersIn(all)
+    const running = old.filter(({ isUp }) => isUp)
+    this.#replaces = old.some((each) => context.tracked(each)?.isProven && !context.tracked(each)?.isFinished)
+    await context.saved.track(this.#onTrial, { ...this.#description, isKept: false, isFinished: false })
+    // New containers receive no requests until they are healthy, unless no other container could answer.
+    const isHeld = this.#goal.share !== null || (running.length > 0 && !stopsFirst)
+    await context.steer(this.#onTrial, isHeld ? 'none' : null)
+    if (stopsFirst) await this.#makeRoom(old, all, signal)
   }
 
   /**
@@ -178,6 +188,14 @@ export class Replacement {
           scope === 'disposable' && services.length > 1 && services.includes(service.name),
       )
     )
+  }
+
+  /** Returns the containers of the goal that must be started and proved. */
+  #untried(): readonly ProjectContainer[] {
+    return this.containers.filter((container) => {
+      const { isKept = false, isFinished = false } = this.#context.tracked(container) ?? {}
+      return !isKept || (isFinished && container.exitCode !== 0 && !this.#progress.isRepair)
+    })
   }
 
   #steadyMs(): number {

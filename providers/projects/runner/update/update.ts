@@ -10,6 +10,7 @@ import type { CopyContext } from '../copy-context.ts'
 import { removeNetworks, renewNetworks } from '../networks/networks.ts'
 import { isAwaited, type ServicePlan, type VersionPlan } from '../plan/plan.ts'
 import { dropPlain } from './cleanup.ts'
+import { awaitsOtherGroup, DeploySnapshot } from './deploy-snapshot.ts'
 import type { FolderEdits } from './edits.ts'
 import { forgetAddresses, noteAddresses, outdatedOf } from './neighbours.ts'
 import { awaitEarlyJobs, awaitOtherGroups } from './other-hosts.ts'
@@ -63,6 +64,8 @@ export class CopyUpdate {
   /** The second version, if it is the new one. It starts after the main version, whose services its jobs need. */
   readonly #incoming: OpenedVersion | null
   #draining: Promise<void> | null = null
+  /** Null if the snapshot from the opening of the data is the last that only the old version has written to. */
+  #snapshot: DeploySnapshot | null = null
 
   constructor(context: CopyContext, target: UpdateTarget) {
     this.#context = context
@@ -81,6 +84,7 @@ export class CopyUpdate {
       started: new Set(),
       stoppedAtMs: new Map(),
       drainCopy: (signal) => (this.#draining ??= this.#drainCopy(signal)),
+      beforeWrites: (stop, signal) => this.#snapshot?.after(stop, signal) ?? stop(),
       wasDown: (ms) => {
         this.downMs = Math.max(this.downMs ?? 0, Math.round(ms))
       },
@@ -103,6 +107,15 @@ export class CopyUpdate {
     const stoppedMs = await renewNetworks(context, main.plan, this.#progress, signal)
     const before = await context.containers.list(signal)
     if (!isRepair) await noteAddresses(context, main.plan, before)
+    const { project } = context
+    if (
+      isPooled(project) &&
+      project.rollout?.to === main.plan.version.number &&
+      !awaitsOtherGroup(main.plan.version.shape)
+    )
+      this.#snapshot = new DeploySnapshot(() => context.with.data.renewDeploySnapshot(project, signal))
+    // With nothing to stop, the edits would be written without a call of `#stopForEdits`.
+    if (!before.some(({ isUp }) => isUp)) await this.#progress.beforeWrites(async () => {}, signal)
     await this.#target.edits?.apply((users) => this.#stopForEdits(users, signal), signal)
     const failure = new AbortController()
     const trials = AbortSignal.any([signal, failure.signal])
@@ -388,7 +401,7 @@ export class CopyUpdate {
     tell('writing the edited files')
     if (containers.length > 0) await drainCopy(signal)
     for (const { service } of containers) stoppedAtMs.set(service, this.#context.with.timers.now())
-    await this.#context.stop(containers, signal)
+    await this.#progress.beforeWrites(() => this.#context.stop(containers, signal), signal)
   }
 
   async #drainCopy(signal: AbortSignal): Promise<void> {
