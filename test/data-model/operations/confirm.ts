@@ -20,7 +20,7 @@ export const CONFIRM = {
     run(play, project) {
       if (!play.cluster.canConfirm) return false
       play.edit(project, { isRouted: true })
-      return deploy(play, project, `${standbyFlags(project, 'auto')} --confirm-writes`)
+      return deploy(play, project, `${standbyFlags(project, 'auto')} --confirm-writes --yes`)
     },
   },
   'no-confirm': {

@@ -36,7 +36,7 @@ async function turnOn(site: ProjectSite): Promise<void> {
   await site.write('notes', { 'compose.yaml': COMPOSE }, n2)
   await type(site, 'deploy ./notes --on n2 --standby-on n1')
   assert.match(
-    await type(site, 'deploy ./notes --confirm-writes'),
+    await type(site, 'deploy ./notes --confirm-writes --yes'),
     /losing the voter, now n1.*Done.*confirms writes/,
   )
   assert.equal(await labelOf(site), 'notes')

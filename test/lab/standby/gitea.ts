@@ -11,7 +11,7 @@ import { fromWallClock } from './container-watch.ts'
 
 /** The pair has the two newer engines, and n2 has the firewall. */
 export const ON_THE_PAIR = '--on n2 --standby-on n3'
-export const CONFIRMED = `${ON_THE_PAIR} --confirm-writes`
+export const CONFIRMED = `${ON_THE_PAIR} --confirm-writes --yes`
 /** The kernel writes a changed page to the disk within this time. */
 const WRITEBACK_MS = 35_000
 const GIT = 'git -C /data/git/repositories/ada/notes.git'

@@ -1,6 +1,8 @@
 /* What `--confirm-writes` covers and costs, in the words that the plan, `projects NAME` and `what-if` share. */
 
+import { isLoopback } from '../../../../discovery/host-port.ts'
 import { ComposeError } from '../../../../providers/compose/errors.ts'
+import { networkOwnerOf } from '../../../../providers/projects/domains/publishing.ts'
 import { itemText } from '../../../../providers/projects/model/data-keys.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { BundleFiles } from '../../../../providers/projects/model/packing.ts'
@@ -39,16 +41,8 @@ export async function coverageOf(
   project: string,
   shape: ProjectShape,
 ): Promise<WriteCoverage | null> {
-  const loaded = await loadBundle(bundle, project, shape).catch((error) => {
-    if (error instanceof ComposeError) return null
-    throw error
-  })
-  if (loaded === null) return null
-  const services = shape.isolation
-    ? []
-    : [...routedFiles(loaded, shape.routing).services.values()].filter(
-        ({ name }) => !shape.services.some((each) => each.name === name && each.isJob),
-      )
+  const services = await serversOf(bundle, project, shape)
+  if (services === null) return null
   const routes = services.flatMap((service) => routesOf(service, shape))
   const covered = routes.flatMap(({ name, gap }) => (gap === null ? name : []))
   const uncovered = [
@@ -60,6 +54,38 @@ export async function coverageOf(
     ),
   ]
   return { covered: [...new Set(covered)], uncovered: [...new Set(uncovered)] }
+}
+
+/** Returns the services whose covered port other machines can also reach without Traefik, and so without a confirmation. */
+export async function bypassedServices(
+  bundle: BundleFiles,
+  project: string,
+  shape: ProjectShape,
+): Promise<readonly string[]> {
+  const services = (await serversOf(bundle, project, shape)) ?? []
+  return services.flatMap((service) => {
+    const { ports, networkMode } = networkOwnerOf(service, services)
+    const open = { ...service, networkMode, ports: ports.filter(({ hostIp }) => !isLoopback(hostIp)) }
+    return routesOf(open, shape).some(({ bypass }) => bypass !== null) ? service.name : []
+  })
+}
+
+/** Returns the services that are not jobs, with the labels of their domains; null if the files cannot be read. */
+async function serversOf(
+  bundle: BundleFiles,
+  project: string,
+  shape: ProjectShape,
+): Promise<readonly LoadedService[] | null> {
+  const loaded = await loadBundle(bundle, project, shape).catch((error) => {
+    if (error instanceof ComposeError) return null
+    throw error
+  })
+  if (loaded === null) return null
+  return shape.isolation
+    ? []
+    : [...routedFiles(loaded, shape.routing).services.values()].filter(
+        ({ name }) => !shape.services.some((each) => each.name === name && each.isJob),
+      )
 }
 
 /** Returns what is covered in the version that a record runs; null if this node cannot read its files. */

@@ -8,11 +8,11 @@ import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts
 import { neededBy } from '../../../../providers/projects/schedule/dependencies.ts'
 import { isAutomatic } from '../../../../providers/projects/schedule/standby/takeover.ts'
 import type { ProjectsContext } from '../api/context.ts'
-import type { Refusal } from '../api/deploy/answers.ts'
+import type { DeployLoss, Refusal } from '../api/deploy/answers.ts'
 import type { DeployChange } from '../deploy/effects.ts'
 import { knownItems } from '../deploy/image-volumes.ts'
 import type { DeployInquiry, ProjectInquiry, WholeInquiry } from '../deploy/inquiry.ts'
-import { coverageLines, coverageOf } from './coverage.ts'
+import { bypassedServices, coverageLines, coverageOf } from './coverage.ts'
 
 const OR_WITHOUT = 'or deploy with --no-confirm-writes'
 const TOGETHER = `keep the routed services and all local data in one group, ${OR_WITHOUT}`
@@ -21,11 +21,44 @@ const TOGETHER = `keep the routed services and all local data in one group, ${OR
 export async function inquireCoverage(
   { store }: ProjectsContext,
   { name, request, analysis: { shape, refusals } }: WholeInquiry,
-): Promise<Pick<DeployInquiry, 'coverage'>> {
-  const isWished = request.standby?.confirmsWrites ?? store.projects.values.get(name)?.standby?.writes
+): Promise<Pick<DeployInquiry, 'coverage' | 'newBypasses'>> {
+  const old = store.projects.values.get(name)
+  const isWished = request.standby?.confirmsWrites ?? old?.standby?.writes
   if (!isWished || refusals.length > 0) return {}
-  const coverage = await coverageOf(request.bundle, shape.split?.project ?? name, shape)
-  return coverage === null ? {} : { coverage }
+  const project = shape.split?.project ?? name
+  const coverage = await coverageOf(request.bundle, project, shape)
+  if (coverage === null) return {}
+  const before = old && confirmsWrites(old) ? liveVersions(old).at(-1) : undefined
+  const bundle = before && store.bundle(before.bundle)
+  const accepted = before && bundle ? await bypassedServices(bundle, project, before.shape) : []
+  const bypassed = await bypassedServices(request.bundle, project, shape)
+  return { coverage, newBypasses: bypassed.filter((service) => !accepted.includes(service)) }
+}
+
+/** Returns what a user must confirm: that a deleted line ends the option, and that a published port begins to lead around it. */
+export function lostConfirmations(
+  { analysis: { declared }, newBypasses = [] }: DeployInquiry,
+  { old, next }: DeployChange,
+): DeployLoss[] {
+  const loss = (message: string): DeployLoss => ({
+    key: 'confirm_writes',
+    where: (declared?.confirmWrites ?? declared)?.where ?? '--confirm-writes',
+    message,
+  })
+  if (confirmsWrites(next))
+    return newBypasses.map((service) =>
+      loss(
+        `writes to the published port of "${service}" are not confirmed, so a takeover can lose them; to close that port, use --unpublish or delete it from \`ports\``,
+      ),
+    )
+  // A typed flag is its own confirmation, and the end of the standby has one already.
+  return old && confirmsWrites(old) && next.standby?.isWanted && declared !== undefined
+    ? [
+        loss(
+          `the writes of "${addressOf(next)}" are no longer confirmed, so a takeover can lose writes that were answered`,
+        ),
+      ]
+    : []
 }
 
 /** Refuses the option for a group none of whose routes is covered. */

@@ -49,6 +49,8 @@ export interface DeployInquiry {
   readonly standby: StandbyInquiry
   /** What `--confirm-writes` would cover; absent without that option. */
   readonly coverage?: WriteCoverage
+  /** The services whose published port would lead around that option, and has not done so before. */
+  readonly newBypasses?: readonly string[]
   /** Who uses the address that it asks for, as `surveyAddress` says it. */
   readonly addressUse?: string | null
   /** What hosts have against its mounts, or against the conversion of its data. */

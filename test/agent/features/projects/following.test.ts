@@ -98,16 +98,17 @@ t.test('a revision changes the settings in its file, and only reports a loss', a
   await follow()
   await finish()
   t.equal(record().standby.writes, 'alone')
-  await take(revision('standby: true'))
+  await take(revision('standby: true, confirm_writes: true'))
   await finish()
   t.equal(record().standby.takeover, 'auto')
-  t.equal(record().standby.writes, undefined)
+  await take(revision('standby: true'))
+  t.equal(record().standby.writes, 'alone', safety('a push does not end the confirmation of writes'))
   await take(revision(''))
   t.match(record(), { rollout: null, standby: { isWanted: true } }, safety('a push deletes no snapshots'))
   t.match(findings(), [
     /compose.yaml:1: .*all snapshots.*`sudo constellation deploy --from infra \. --name shop`/,
   ])
-  t.equal((await standing()).text, 'commit c3 was refused')
+  t.equal((await standing()).text, 'commit c4 was refused')
   const { confirmation } = (await follow({ dryRun: true })).json().plan
   await follow({ confirmation, acceptLosses: true })
   t.same([record().standby.isWanted, findings()], [false, []])

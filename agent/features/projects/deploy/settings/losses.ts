@@ -13,6 +13,7 @@ import { isOnAll } from '../../../../../providers/projects/model/record.ts'
 import { guardedPorts, portText } from '../../../../../providers/projects/model/routing.ts'
 import { exposuresOf, isPublished } from '../../../../../providers/projects/schedule/present-middlewares.ts'
 import type { DeployLoss, DeployPlan } from '../../api/deploy/answers.ts'
+import { lostConfirmations } from '../../confirmed-writes/plan.ts'
 import type { DeployChange } from '../effects.ts'
 import type { DeployInquiry } from '../inquiry.ts'
 import type { WriteDecision } from '../records.ts'
@@ -21,7 +22,7 @@ import { linesOf } from './flags.ts'
 /** Returns the data, snapshots and middlewares that one group loses by the settings in the file. Without them, a typed flag is its own confirmation. */
 export function lossesOf(inquiry: DeployInquiry, change: DeployChange): DeployLoss[] {
   const { declared } = inquiry.analysis
-  if (declared === undefined) return []
+  if (declared === undefined) return lostConfirmations(inquiry, change)
   const { old, next, version } = change
   const before = versionInForce(old ?? undefined)?.shape
   const opened = [
@@ -33,6 +34,7 @@ export function lossesOf(inquiry: DeployInquiry, change: DeployChange): DeployLo
     ...lostData(inquiry, change),
     ...opened.map((message) => ({ key: 'middlewares', where, message })),
     ...reopenedPorts(inquiry, change),
+    ...lostConfirmations(inquiry, change),
   ]
 }
 

@@ -89,8 +89,24 @@ t.test('the key is binding', async (t) => {
   t.match(flat((await deploy('-d', withKey(WITH_DB, 'confirm_writes: true'))).err), /add `standby: true`/)
   await deploy('-d', on)
   t.equal(record().standby?.writes, 'alone')
-  t.match(await deploy('-d', off), { code: 0, out: /confirm_writes/ })
+  t.match(await deploy('-d', off), { code: 64, out: /no\s+longer\s+confirmed/, err: /--yes/ })
+  t.equal(record().standby?.writes, 'alone', 'a deleted line asks first')
+  t.match(await deploy('-d --yes', off), { code: 0, out: /confirm_writes/ })
   t.equal(record().standby?.writes, undefined)
+})
+
+t.test('a published port that leads around the confirmation asks first, once', async (t) => {
+  const { deploy, protect, settle } = await site(t)
+  const publishing = (port: string): string => WITH_DB.replace('nginx', `nginx\n    ports: ["${port}"]`)
+  await protect()
+  const asks = { code: 64, out: /published\s+port\s+of\s+"web"\s+are\s+not\s+confirmed/, err: /--yes/ }
+  t.match(await deploy('-d --confirm-writes', publishing('8080:80')), asks)
+  t.match(await deploy('-d --confirm-writes', publishing('127.0.0.1:8080:80')), { code: 0 })
+  await settle()
+  t.match(await deploy('-d', publishing('8080:80')), asks, 'also if the port comes later')
+  t.match(await deploy('-d --yes', publishing('8080:80')), { code: 0 })
+  await settle()
+  t.match(await deploy('-d', publishing('8081:80')), { code: 0 })
 })
 
 t.test('an empty or false promise is refused', async (t) => {
