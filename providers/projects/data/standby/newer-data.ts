@@ -3,6 +3,8 @@
  * choose. Call the functions that change a pool within `ProjectPool.alone`. They throw PoolError or DockerError.
  */
 
+import type { Logger } from 'pino'
+import type { Pool } from '../../../pools/pool.ts'
 import {
   compareGenerations,
   type Generation,
@@ -12,10 +14,24 @@ import {
 } from '../../model/generation.ts'
 import { epochOf, type PooledProject } from '../../model/pooled.ts'
 import { byAge, type PoolSnapshot, snapshotName, snapshotsIn } from '../../model/snapshots.ts'
-import type { ProjectPool } from './project-pool.ts'
+import type { Lineage } from './lineage.ts'
+
+/** What these functions need of a `ProjectPool`. */
+interface ComparedPool {
+  readonly name: string
+  readonly host: { readonly log: Logger }
+  readonly files: Pick<Pool, 'copySnapshot'>
+  readonly lineage: Lineage
+  readonly live: readonly number[]
+  readonly snapshots: readonly PoolSnapshot[]
+  readonly unsent: readonly string[]
+  readonly newestEpoch: number
+  find(name: string): PoolSnapshot | undefined
+  noteSnapshot(name: string): void
+}
 
 /** Returns what the holder has made in an epoch; null if it has had no snapshot of it. */
-export function heldGeneration(pool: ProjectPool, project: PooledProject, epoch: number): Generation | null {
+export function heldGeneration(pool: ComparedPool, project: PooledProject, epoch: number): Generation | null {
   const atMs = pool.lineage.positionOf(epoch, pool.snapshots)
   if (atMs === null) return null
   const generation = generationOfSnapshot(project, snapshotName({ epoch, atMs, version: 0, kind: 'copy' }))
@@ -29,7 +45,7 @@ export function newestCopyIn(snapshots: readonly PoolSnapshot[]): PoolSnapshot |
 
 /** Returns a replica's newest copy if this holder has never made it; otherwise undefined. */
 export function unknownCopyIn(
-  pool: ProjectPool,
+  pool: ComparedPool,
   project: PooledProject,
   snapshots: readonly PoolSnapshot[],
 ): PoolSnapshot | undefined {
@@ -42,7 +58,7 @@ export function unknownCopyIn(
 }
 
 /** Keeps a copy as unsent writes, which only a user deletes. It does so once for each epoch. */
-export async function keepCopy(pool: ProjectPool, copy: PoolSnapshot, signal: AbortSignal): Promise<void> {
+export async function keepCopy(pool: ComparedPool, copy: PoolSnapshot, signal: AbortSignal): Promise<void> {
   const name = snapshotName({ ...copy, kind: 'unsent' })
   if (copy.epoch <= pool.lineage.keptEpoch || pool.find(name)) return
   await pool.files.copySnapshot(copy.name, name, signal)
@@ -58,7 +74,7 @@ export async function keepCopy(pool: ProjectPool, copy: PoolSnapshot, signal: Ab
  * of a backup without the holder, and after a takeover by a host with an older copy.
  */
 export async function keepLeftBehind(
-  pool: ProjectPool,
+  pool: ComparedPool,
   project: PooledProject,
   signal: AbortSignal,
 ): Promise<void> {
@@ -85,7 +101,7 @@ export async function keepLeftBehind(
 }
 
 /** Returns the kept copy from which the holder's epoch has begun, and which therefore has no unsent writes any more. */
-export function chosenCopyIn(pool: ProjectPool, { standby }: PooledProject): readonly string[] {
+export function chosenCopyIn(pool: ComparedPool, { standby }: PooledProject): readonly string[] {
   const { base, last } = standby.epochs.at(-1) ?? {}
   return snapshotsIn([base === last ? (base ?? '') : ''])
     .filter(({ kind }) => kind !== 'unsent')
