@@ -1,12 +1,14 @@
 import { posix } from 'node:path'
 import { distinct } from '../../../../runtime/json.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
+import { immovableText } from '../../../restic/immovable.ts'
 import { splitKey } from '../../model/data-keys.ts'
 import { isPooled } from '../../model/pooled.ts'
 import type { DataPlace } from '../../model/project.ts'
 import { isSystemPath, pathBelow } from '../../spec/mounts.ts'
 import type { DataHost } from '../data-host.ts'
 import { isOnLocalDisk, mountPoints } from '../file-systems.ts'
+import { findImmovablePlaces } from '../immovable.ts'
 import { isCeded, isExcludedPlace, type ProjectMarks, RESTORE_MARKS } from '../marks.ts'
 import { isBound } from '../names/volumes.ts'
 import { holds, usualPlace } from '../places.ts'
@@ -105,6 +107,15 @@ async function plainPlaces(
     items.some((item) => item.key === key && (item.scope === 'shared' || item.volume?.isExternal))
   const named = items.map((item) => [item.key, usualPlace(name, item, dataDir)] as const)
   const { mounted } = mountPoints()
+  // The list must also work on a host whose helper fails. A deletion needs that helper, which then looks again.
+  const immovable = await findImmovablePlaces(
+    host,
+    existing.map(({ place }) => place),
+    signal,
+  ).catch(() => {
+    signal.throwIfAborted()
+    return []
+  })
   const foreignBecause = (
     place: DataPlace,
     keys: readonly string[],
@@ -120,6 +131,8 @@ async function plainPlaces(
         : used?.names[key] === place.volume ||
           named.some(([each, usual]) => each === key && isSame(usual, place))
     if (keys.some((key) => isForeign(key) && isOriginal(key))) return 'it is external or shared'
+    const obstacle = immovable[existing.findIndex((each) => each.place === place)]
+    if (obstacle) return `it ${immovableText(obstacle)}`
     if (isCeded(place, marks)) return 'something else went on with it when the project left'
     if ('volume' in place) {
       const maker = volumeOf(place)?.Labels?.[COMPOSE_LABELS.project]

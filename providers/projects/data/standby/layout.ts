@@ -6,6 +6,7 @@ import type { DataPlace, Project } from '../../model/project.ts'
 import type { DataItem } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { requireUnused } from '../account/users.ts'
+import { poolOutcome, requireMovablePlaces } from '../immovable.ts'
 import { usedMark } from '../marks.ts'
 import { createBound } from '../names/volumes.ts'
 import { requireMovableLinks } from '../nested-links.ts'
@@ -153,6 +154,7 @@ async function addItem(
   if (!(await host.storage.has(place, signal))) return files.createFolder(`live/${path}`, signal)
   demandCurrent(host, project, place, marks)
   await requireUnused(host, project, [place], 'take-away', signal)
+  await requireMovablePlaces(host, [place], poolOutcome, signal)
   await files.copy({ direction: 'in', place, path: `live/${path}`, isFinal: true }, signal)
   if (!record.standby?.epochs.at(-1)?.isNamed) return
   // Only a name that the project has used is set aside and led to the pool.

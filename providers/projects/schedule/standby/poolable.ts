@@ -103,8 +103,8 @@ export function reasonsToExclude(
     const seen = host?.items[key]
     const immovable = whyImmovable(key, shape, host)
     if (volume?.hasDriver || seen?.hasDriver) reasons.set(key, 'has a driver')
-    else if (belongsToHost(selectorOf(key), isOnlyRead(shape, key))) reasons.set(key, 'belongs to the host')
     else if (immovable !== null) reasons.set(key, immovable)
+    else if (belongsToHost(selectorOf(key), isOnlyRead(shape, key))) reasons.set(key, 'belongs to the host')
     else if (seen?.isUsedByOthers) reasons.set(key, 'something else uses too')
     else if (seen?.bytes === null) reasons.set(key, 'could not be measured in time')
     else if (bytesOf(item) > 0 && fits(taken, host) && !fits(taken + bytesOf(item), host))
