@@ -107,7 +107,9 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       const [, command = '', to] =
         /`sudo constellation (projects move db (\w+) --existing)`/.exec(remedy) ?? []
       const target = site.lab.hosts.find(({ name }) => name === to) as Host
-      await target.must('docker run --rm -v db_data:/data nginx touch /data/restored')
+      await target.must(
+        'docker volume rm -f db_data; docker run --rm -v db_data:/data nginx touch /data/restored',
+      )
       await site.command(`${command} --yes`)
       await target.must(`docker exec ${CONTAINER} ls /data/restored`)
       await site.mend()

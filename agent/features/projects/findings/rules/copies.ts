@@ -55,7 +55,7 @@ export function awayHosts({ project, summary, cluster }: ProjectFacts): readonly
       const from = hosts.length > 1 ? ` --from ${argument(node, 'FROM')}` : ''
       const move = `sudo constellation projects move NAME ${argument(other ?? 'OTHER', 'OTHER')}${from}`
       const way = hasLocalData
-        ? `If it is lost for good and you have made backups, \`sudo constellation projects restore NAME\` brings back the newest backup. Or put your own copy of the data on ${other ?? 'another host'} (volumes as ${name}_VOLUME, folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
+        ? `If it is lost for good and you have made backups, \`sudo constellation projects restore NAME\` brings back the newest backup. Or put your own copy of the data on ${other ?? 'another host'} (volumes as ${name}_VOLUME, after removing a blocker of that name; folders below projects.data_dir in ${name}/) and run \`${move} --existing\`. To begin without the data: \`${move} --empty\`.`
         : awaitsPairTakeover(project, cluster)
           ? 'Or make sure that it is off, and run `sudo constellation projects takeover NAME`.'
           : `If it is off for good, \`${move}${project.placement.isOnce ? ' --empty' : ''}\` starts the copy on another host.`
