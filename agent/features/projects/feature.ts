@@ -2,6 +2,7 @@ import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Feature } from '../../contract/feature.ts'
 import { secretsCommand } from './cli/secrets/secrets-command.ts'
 import { PROJECT_CODES } from './findings/codes.ts'
+import { KIT_CODES } from './kit/codes.ts'
 import { PROJECTS_SETTINGS, type ProjectsOptions } from './settings.ts'
 
 // An agent would otherwise hold these commands and the parsers of their options for as long as it runs.
@@ -13,6 +14,7 @@ const projectsModule = onFirstUse<typeof import('./cli/projects-command.ts')>(
   import.meta,
   './cli/projects-command.ts',
 )
+const kitModule = onFirstUse<typeof import('./kit/command.ts')>(import.meta, './kit/command.ts')
 const snapshotModule = onFirstUse<typeof import('./cli/backups/cluster-commands.ts')>(
   import.meta,
   './cli/backups/cluster-commands.ts',
@@ -22,7 +24,7 @@ const snapshotModule = onFirstUse<typeof import('./cli/backups/cluster-commands.
 export const PROJECTS: Feature<ProjectsOptions> = {
   name: 'projects',
   settings: PROJECTS_SETTINGS,
-  codes: PROJECT_CODES,
+  codes: { ...PROJECT_CODES, ...KIT_CODES },
   commands: [
     {
       group: 'Projects',
@@ -41,6 +43,11 @@ export const PROJECTS: Feature<ProjectsOptions> = {
       summary: 'Keep passwords and keys for projects',
       isDaily: true,
       build: secretsCommand,
+    },
+    {
+      group: 'Projects',
+      summary: 'Write or check the page that opens all backups',
+      build: (io) => kitModule().recoveryKitCommand(io),
     },
   ],
   extendCommands: (program, io) => snapshotModule().extendSnapshotCommand(program, io),

@@ -10,6 +10,7 @@ import { setUpExec } from './exec/part.ts'
 import { setUpFigures } from './figures/part.ts'
 import { setUpFindings, setUpPortFindings, setUpWriteFindings } from './findings/findings.ts'
 import { setUpJobs } from './jobs/part.ts'
+import { setUpKitFindings } from './kit/part.ts'
 import { setUpLogs } from './logs/part.ts'
 import { setUpBackupMetrics, setUpMetrics, setUpNetworkMetrics, setUpPoolMetrics } from './metrics.ts'
 import { setUpReleases } from './release/hosts.ts'
@@ -114,6 +115,7 @@ export function setUp(host: Host<ProjectsOptions>): void {
   )
   setUpFindings(host, store, scheduling.clusterOf)
   setUpPortFindings(host, context)
+  setUpKitFindings(host, context)
   setUpWriteFindings(host, context, data.ownWrites)
   setUpUpdates(host, context)
   host.forecasts.set('project', async (signal) =>

@@ -2,6 +2,7 @@ import type { Group } from '../projects/groups.ts'
 import { FROM_FILE } from './from-file.ts'
 import { CLUSTER, GITEA, WIPE } from './gitea.ts'
 import { AGENT_KILLS, FIRST_RESTORE, TRANSFER_KILLS } from './kills.ts'
+import { KIT } from './kit.ts'
 import { SCHEDULE } from './schedule.ts'
 import { SIZE } from './size.ts'
 import { SPLIT } from './split.ts'
@@ -32,6 +33,7 @@ export const BACKUP_GROUPS: readonly Group[] = [
   { name: 'backup-gitea', what: 'Gitea is backed up in each way, and loses its host', scenes: GITEA },
   { name: 'backup-wipe', what: 'Gitea comes back after the loss of all hosts', scenes: WIPE },
   { name: 'backup-file', what: 'an exported folder brings a project back', scenes: [FROM_FILE] },
+  KIT,
   {
     name: 'backup-cluster',
     what: 'the whole cluster comes back after the loss of all hosts',

@@ -100,3 +100,36 @@ oauth2_proxy() {
   install "$OAUTH2_PROXY/oauth2-proxy" bin/
   tar -c . | "$@" docker import -c 'ENV PATH=/bin' -c 'ENTRYPOINT ["/bin/oauth2-proxy"]' - quay.io/oauth2-proxy/oauth2-proxy:v7.15.6-alpine
 }
+
+# PHP's own server stands in for Apache. As the official image does, it copies WordPress into an empty volume.
+wordpress() {
+  begin
+  modules=$(cd "$WORDPRESS" && echo usr/lib/php/20*)
+  extensions='mysqlnd mysqli ctype fileinfo iconv xml dom simplexml'
+  php=$(chroot "$WORDPRESS" readlink -f /usr/bin/php)
+  # shellcheck disable=SC2046
+  from_system "$WORDPRESS" "${php#/}" usr/share/zoneinfo/UTC usr/share/zoneinfo/Etc $(for name in $extensions; do echo "$modules/$name.so"; done)
+  ln -s "$php" usr/bin/php
+  for name in $extensions; do echo "extension=$name"; done >etc/php.ini
+  mkdir -p usr/src var/www/html
+  chroot "$WORDPRESS" tar -chC /usr/share --exclude .htaccess --exclude akismet wordpress | tar -xC usr/src
+  cat >usr/src/wordpress/wp-config.php <<'END'
+<?php
+foreach (['HOST', 'NAME', 'USER', 'PASSWORD'] as $name) define("DB_$name", getenv("WORDPRESS_DB_$name"));
+define('DB_CHARSET', 'utf8mb4');
+$table_prefix = 'wp_';
+eval(getenv('WORDPRESS_CONFIG_EXTRA') ?: '');
+defined('ABSPATH') || define('ABSPATH', __DIR__ . '/');
+require_once ABSPATH . 'wp-settings.php';
+END
+  cat >entrypoint.sh <<'END'
+#!/bin/sh -e
+[ -e index.php ] || cp -a /usr/src/wordpress/. .
+trap exit TERM
+php -S 0.0.0.0:80 &
+wait
+END
+  chmod 755 entrypoint.sh
+  tar --numeric-owner -c . | "$@" docker import -c 'ENV PATH=/usr/bin:/bin PHPRC=/etc PHP_CLI_SERVER_WORKERS=3' -c 'WORKDIR /var/www/html' \
+    -c 'VOLUME /var/www/html' -c 'EXPOSE 80' -c 'CMD ["/entrypoint.sh"]' - wordpress:6
+}

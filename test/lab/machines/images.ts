@@ -11,6 +11,8 @@ const FROM_DEBIAN_13: readonly Readonly<Record<string, string>>[] = [
   { miniflux: 'miniflux', rabbitmq: 'rabbitmq-server' },
   { postfix: 'postfix' },
 ]
+/** The image of WordPress is made from these packages of this machine's release of Debian. */
+const WORDPRESS = ['wordpress', 'wordpress-theme-twentytwentythree', 'php-cli', 'php-xml']
 /** The images that are made from their makers' packages on npm and PyPI. The folder to install into follows `install`. */
 const FROM_MAKERS = [
   {
@@ -33,6 +35,7 @@ export async function makeImages(host: Host, ...names: readonly string[]): Promi
   for (const { name, release, install } of FROM_MAKERS)
     if (names.includes(name))
       env[name.toUpperCase()] = await installed(release, (folder) => [...install.split(' '), folder, release])
+  if (names.includes('wordpress')) env.WORDPRESS = await debianRoot(WORDPRESS)
   if (names.includes('oauth2_proxy')) {
     const { module, version } = OAUTH2_PROXY
     const build = ['CGO_ENABLED=0', 'go', 'install', '-ldflags=-s -w', `${module}@${version}`]

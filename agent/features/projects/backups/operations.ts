@@ -12,6 +12,9 @@ import type { ZonedTime } from '../../../../providers/schedules/time-zone.ts'
 import type { RestoreCall } from '../../../cluster/snapshot/backups.ts'
 import type { Choices } from '../../../cluster/snapshot/decision.ts'
 import type { RestoreReport } from '../../../cluster/snapshot/plan.ts'
+import type { CheckoutRequest } from '../checkout/answers.ts'
+import type { StoredFiles } from '../checkout/operation.ts'
+import type { KitCheck } from '../kit/answers.ts'
 import type { DeclaredBackupsOrder, DeclaredBackupsPlan } from './declared/order.ts'
 
 /** A target as a user names it. What is omitted is taken from a policy that has the same target. */
@@ -79,6 +82,8 @@ export interface BackupListing {
 export interface BackupRestoreOrder {
   /** Only this target is read. It need not be in a policy. */
   readonly from?: NamedTarget | undefined
+  /** Instead: the text of a recovery kit, whose targets are read. A new policy gets them, with their schedules. */
+  readonly kit?: string | undefined
   /** The id of a backup, or those of several groups with commas between them. By default the newest that is not later than `atMs`. */
   readonly backup?: string | undefined
   readonly atMs?: number | undefined
@@ -134,6 +139,10 @@ export interface BackupOperations {
   list(name: string, from: NamedTarget | undefined, signal: AbortSignal): Promise<BackupListing>
   /** Begins a restore. The project need not exist. */
   restore(name: string, order: BackupRestoreOrder, call: CallOptions): Promise<BegunRestore>
+  /** Compares a recovery kit with this cluster, and opens the repository with this index, if any, with nothing but the page. */
+  checkKit(page: string, index: number | undefined, signal: AbortSignal): Promise<KitCheck>
+  /** Reads the files of the version in a backup. It needs no leader. */
+  readFiles(name: string, order: CheckoutRequest, signal: AbortSignal): Promise<StoredFiles>
   /** Restores a backup of the cluster. Only a host that runs projects can. @throws also as `Backups.restore` */
   restoreCluster(order: ClusterRestoreOrder, call: RestoreCall): Promise<RestoredCluster>
 }

@@ -2,17 +2,13 @@
 
 import { randomUUID } from 'node:crypto'
 import type { CallOptions } from '../../../../consensus/client.ts'
-import {
-  allTargetsOf,
-  type BackupPolicy,
-  CLUSTER_POLICY,
-} from '../../../../providers/projects/model/backups/policy.ts'
+import { allTargetsOf, type BackupPolicy } from '../../../../providers/projects/model/backups/policy.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import { refuseIf } from '../api/requests.ts'
 import { commit, type ProjectRecords } from '../deploy/records.ts'
 import { keyRefusal } from '../deploy/sealed.ts'
 import type { BackupsContext } from './context.ts'
-import { clusterPasswordOf, policyOrNew, storingPolicy } from './policy-edits.ts'
+import { clusterPasswordOf, PASSWORD_POLICY, policyOrNew, storingPolicy } from './policy-edits.ts'
 
 type Store = BackupsContext['store']
 
@@ -52,7 +48,7 @@ export function revisionOfPassword(
 }
 
 /**
- * Makes a password that of the cluster, unless it has one at the commit. The policy of the cluster keeps it, also without a target.
+ * Makes a password that of the cluster, unless it has one at the commit.
  * @returns whether the password was taken
  * @throws ProjectError, ConsensusError
  */
@@ -67,7 +63,7 @@ export async function offerPassword(
   const revision = randomUUID()
   const decide = () => {
     if (clusterPasswordOf(store) !== undefined) return { answer: false }
-    const policy = { ...policyOrNew(store, CLUSTER_POLICY, revision, clusterOf().nowMs), password: revision }
+    const policy = { ...policyOrNew(store, PASSWORD_POLICY, revision, clusterOf().nowMs), password: revision }
     return {
       answer: true,
       operations: [store.storingSecret(revision, Buffer.from(password)), storingPolicy(context, policy)],

@@ -28,12 +28,14 @@ export const TARGET_DEFAULTS = {
   verifyEveryMs: Number(defaultOf(TARGET_SETTINGS.verifyEvery)),
 } as const
 export const TARGETS_MAX = 8
-export const FORMER_TARGETS_MAX = 16
+const FORMER_TARGETS_MAX = 16
+/** This policy never has a target, and only keeps the password of the cluster. Earlier releases read it as that of a removed project. */
+export const PASSWORD_POLICY = '_password'
 
 /** Returns the revision of the password of the cluster; undefined if it has none that this node can read. */
 export function clusterPasswordOf(store: BackupsContext['store']): string | undefined {
   const { values } = store.backups
-  return [values.get(CLUSTER_POLICY) ?? [], [...values.values()].sort(byName)]
+  return [values.get(PASSWORD_POLICY) ?? [], [...values.values()].sort(byName)]
     .flat()
     .find(({ password }) => store.secretValue(password))?.password
 }
@@ -90,8 +92,6 @@ export function withTarget(
         )
   return {
     ...policy,
-    // The policy of the cluster may have held only the password so far.
-    ...(name === CLUSTER_POLICY && allTargetsOf(policy).length === 0 && !policy.at && { anchorMs: nowMs }),
     targets: had ? policy.targets.map((each) => (each === had ? target : each)) : [...policy.targets, target],
   }
 }

@@ -33,6 +33,7 @@ import { allowWayBack } from '../api/way-back.ts'
 import { levelOfVersion } from '../deploy/level.ts'
 import { PROJECTS_MAX } from '../deploy/plan.ts'
 import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
+import { KitSource } from '../kit/restoring.ts'
 import { chosenBackup, passedOverNotes, withoutMisdated } from './choice.ts'
 import type { BackupsContext } from './context.ts'
 import { versionsToKeep } from './current-version.ts'
@@ -45,7 +46,7 @@ import { resticGapOf, resticHostsOf } from './restic-hosts.ts'
 import { restoreNotes } from './restore-notes.ts'
 import { canaryNotes, regroupingNotes } from './restore-risks.ts'
 import { newestSettings, type RestoredPolicy, restoredPolicy, scheduleNotes } from './restored-policy.ts'
-import { importVersion } from './saved-version.ts'
+import { importSettings, importVersion } from './saved-version.ts'
 import { needsSealing, withSealedDumps } from './sealed-dumps.ts'
 import { takeoverText, withTakeovers } from './takeovers.ts'
 import { askRepository, dataHostsOf, sealingPassword } from './targets.ts'
@@ -62,7 +63,8 @@ export async function restoreBackup(
   const { as: newName = name, by } = order
   await refresh(context, call)
   recordFor(context, newName, order)
-  const search = await searchBackups(context, name, order.from, signal)
+  const kit = order.kit === undefined ? undefined : new KitSource(context, name, order.kit)
+  const search = await (kit?.search(signal) ?? searchBackups(context, name, order.from, signal))
   const candidates = withoutMisdated(search, order, context.clusterOf().nowMs)
   const found = chosenBackup(context, name, candidates, order)
   const read = (each: FoundBackup): Promise<BackupManifest> => manifestOf(context, name, each, signal)
@@ -99,10 +101,11 @@ export async function restoreBackup(
   const settings = isFirstPolicy
     ? await newestSettings(search, chosen, context.clusterOf().nowMs, read)
     : undefined
-  const firstPolicy = (): RestoredPolicy | null =>
-    isFirstPolicy && !store.backups.values.has(name)
-      ? restoredPolicy(context, name, chosen, sources, settings)
-      : null
+  const firstPolicy = (): RestoredPolicy | null => {
+    if (!isFirstPolicy || store.backups.values.has(name)) return null
+    const ofBackup = (saved: typeof settings) => restoredPolicy(context, name, chosen, sources, saved)
+    return kit ? kit.policy(search, found, settings, ofBackup) : ofBackup(settings)
+  }
   const seals = needsSealing(context, firstPolicy()?.policy.dumps ?? [])
   const { shape: saved } = chosen.manifest.version
   const hasDomains = saved.routing !== undefined && order.as === undefined
@@ -117,7 +120,9 @@ export async function restoreBackup(
       confirmsWrites: order.as === undefined && sources.some(({ manifest }) => manifest.confirmsWrites),
     })
     await context.levels.require(Math.max(level, seals ? LEVEL.backupProofs : LEVEL.backups), call)
-    if (settings?.at) await context.levels.require(LEVEL.backupZones, call)
+    if (chosen.manifest.autoUpdate && order.as === undefined)
+      await context.levels.require(LEVEL.updates, call)
+    if (firstPolicy()?.policy.at) await context.levels.require(LEVEL.backupZones, call)
   }
   const decide = (): WriteDecision<BegunRestore> => {
     if (hasDomains && !isOneCopy)
@@ -166,7 +171,10 @@ export async function restoreBackup(
     const records = begun
       .map(withPools)
       .map((each) => heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)))
-    const [project, ...groups] = records as [Project, ...Project[]]
+    const [main, ...groups] = records as [Project, ...Project[]]
+    const saving =
+      old === null && !isolation ? importSettings(context, chosen.manifest, content.bundle) : undefined
+    const project = { ...main, ...saving?.fields }
     const { policy: first = null, notes: targetNotes = [] } = firstPolicy() ?? {}
     const { policy, operations: sealing } =
       first && seals ? withSealedDumps(context, first) : { policy: first, operations: [] }
@@ -214,7 +222,8 @@ export async function restoreBackup(
       groups,
       operations: [
         ...(keepsVersion ? [] : operations),
-        ...sealingPassword(context, found),
+        ...(saving?.operations ?? []),
+        ...(kit?.storing(by) ?? sealingPassword(context, found)),
         ...(owning && (policy || taken.length > 0) ? [storingPolicy(context, owning), ...sealing] : []),
       ],
     }
@@ -251,13 +260,14 @@ async function requireNoPlainComposeElsewhere(
     )
 }
 
-async function manifestOf(
+/** Reads the manifest of a backup. @throws ProjectError `PRJ_REFUSED` */
+export async function manifestOf(
   context: BackupsContext,
   name: string,
-  { target, address, newPassword, snapshot }: FoundBackup,
+  { target, address, newPassword, newCredential, snapshot }: FoundBackup,
   signal: AbortSignal,
 ): Promise<BackupManifest> {
-  const access = repositoryAccessOf(context.store, name, { ...target, address }, newPassword)
+  const access = repositoryAccessOf(context.store, name, { ...target, address }, newPassword, newCredential)
   return (await askRepository<BackupManifest>(context, { kind: 'manifest', access, snapshot }, signal)).result
 }
 

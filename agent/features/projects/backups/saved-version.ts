@@ -64,3 +64,26 @@ export function importVersion(
   const held = Object.keys(restoredSecrets).length > 0 && { restoredSecrets }
   return { content: { bundle, secrets, ...held }, operations }
 }
+
+/**
+ * Returns the settings that belong to a new project and not to its version, with the operations that seal their files.
+ * @param bundle names the files of the restored version
+ */
+export function importSettings(
+  { store }: BackupsContext,
+  { declared, autoUpdate }: BackupManifest,
+  bundle: string,
+): {
+  readonly fields: Pick<Project, 'declared' | 'autoUpdate'>
+  readonly operations: readonly KvOperation[]
+} {
+  const own = declared?.bundle && flawOf(declared.bundle) === null ? declared.bundle : undefined
+  const name = own ? randomUUID() : bundle
+  return {
+    fields: {
+      ...(declared && { declared: { bundle: name, where: declared.where } }),
+      ...(autoUpdate !== undefined && { autoUpdate: { window: autoUpdate, skipped: [] } }),
+    },
+    operations: own ? [store.storingBundle(name, own)] : [],
+  }
+}

@@ -35,9 +35,10 @@ export function deployStep(
   ]
   // Nothing tells which of several folders has the current files.
   const [only, second] = Object.entries(main.folders ?? {})
+  const ifLost = `if that is lost, \`sudo constellation projects checkout ${main.name} FOLDER\` writes it`
   return only && !second && nodeOf(cluster, only[0])?.isAlive
     ? `${text}, on ${only[0]}: \`${deployCommandOf(main, words, only[1])}\``
-    : `${text}, with its folder in place of FOLDER: \`${deployCommandOf(main, words)}\``
+    : `${text}, with its folder in place of FOLDER (${ifLost}): \`${deployCommandOf(main, words)}\``
 }
 
 /**

@@ -6,6 +6,7 @@ import { type ClientOptions, clientCommand, newCommand } from '../../../cli/clie
 import { withNameFirst } from '../../../cli/command-tree.ts'
 import type { CliIo } from '../../../cli/io.ts'
 import { dataCommand } from '../account/command.ts'
+import { checkoutCommand } from '../checkout/command.ts'
 import { exportCommand } from '../export/command.ts'
 import { cpCommand, filesCommand } from '../files/commands.ts'
 import { releaseCommand } from '../release/command.ts'
@@ -28,6 +29,9 @@ const RESERVED =
   `list top history logs rollback promote scale move jobs takeover snapshots backup backups restore exec run forward
   restart stop start outdated unfollow remove`.split(/\s+/)
 
+/** The verbs that each later release has added. A new verb needs no entry until a release after it adds another. */
+const ADDED_LATER = [['requests', 'export', 'data', 'files', 'cp', 'release']]
+
 /** A verb with its line in `projects --help`. */
 type VerbEntry = readonly [build: (io: CliIo) => Command, summary: string]
 
@@ -46,7 +50,7 @@ export function projectsCommand(io: CliIo): Command {
   for (const [heading, verbs] of Object.entries(verbsByHeading(list)))
     for (const [build, summary] of verbs)
       group.addCommand(build(io).helpGroup(`${heading}:`).summary(summary))
-  return withNameFirst(group, list, 'project', RESERVED)
+  return withNameFirst(group, list, 'project', RESERVED, ...ADDED_LATER)
 }
 
 function verbsByHeading(list: Command): Readonly<Record<string, readonly VerbEntry[]>> {
@@ -61,6 +65,7 @@ function verbsByHeading(list: Command): Readonly<Record<string, readonly VerbEnt
     Versions: [
       [historyCommand, 'List the versions'],
       [exportCommand, 'Print the settings for the Compose file'],
+      [checkoutCommand, 'Get the deployed files back, also from a backup'],
       [rollbackCommand, 'Go back to an earlier version'],
       [promoteCommand, 'Finish a deploy with --canary or --keep-old'],
       [outdatedCommand, 'Show which images have a newer one'],

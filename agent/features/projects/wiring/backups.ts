@@ -28,6 +28,9 @@ export function backupOperations(
       (await import('../backups/declared/plan.ts')).planDeclared(contextOf(), ...given),
     request: async (...given) => (await import('../backups/requests.ts')).requestRun(contextOf(), ...given),
     restore: async (...given) => (await import('../backups/restore.ts')).restoreBackup(contextOf(), ...given),
+    checkKit: async (...given) => (await import('../kit/check.ts')).checkKit(contextOf(), ...given),
+    readFiles: async (...given) =>
+      (await import('../checkout/from-backup.ts')).filesInBackup(contextOf(), ...given),
     async restoreCluster(...given) {
       const own = ownOf()
       if (own !== undefined) return own.restoreCluster(...given)

@@ -73,7 +73,10 @@ t.test('a standby is needed until its unsent writes are deleted and its successo
   reportPool('n2', { unsent: [UNSENT] })
   t.match(await recorded('n2'), [
     { kind: 'unsent-writes', steps: [/snapshots shop`/, new RegExp(`--delete ${UNSENT}`)] },
-    { kind: 'standby', steps: [/deploy FOLDER --name shop --standby-on n3`/] },
+    {
+      kind: 'standby',
+      steps: [/projects checkout shop FOLDER`.*deploy FOLDER --name shop --standby-on n3`$/],
+    },
   ])
   reportPool('n2')
   await deploy('--standby-on n3 --detach')

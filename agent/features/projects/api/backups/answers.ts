@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { nullable } from '../../../../http/base/schemas.ts'
+import { KitPage } from '../../kit/answers.ts'
 import { NextDeploy } from '../schemas.ts'
 
 /* The requests and answers about backups. No answer holds a password or the command of a dump, which may contain one. */
@@ -100,6 +101,7 @@ export const BackupSearchRequest = Type.Object({ from: TargetRequest }, exactly)
 export const BackupRestoreRequest = Type.Object(
   {
     from: Type.Optional(TargetRequest),
+    kit: Type.Optional(KitPage),
     backup: Type.Optional(given('The id of a backup. By default the newest')),
     atMs: Type.Optional(Moment('Instead: the latest backup up to this time')),
     groups: Type.Optional(

@@ -41,6 +41,8 @@ export function addBackupRoutes(routes: Routes, context: ProjectsContext): void 
       const order = { ...(await bodyOf(request, BackupRestoreRequest)), by: authorOf(request) }
       if (order.backup !== undefined && order.atMs !== undefined)
         throw badRequest('backup and atMs exclude each other')
+      if (order.from !== undefined && order.kit !== undefined)
+        throw badRequest('from and kit exclude each other')
       const [name, given] = [nameOf(request), projectName(request)]
       const { project, groups, backup, others, notes } = await context.backups.restore(
         name,

@@ -15,6 +15,8 @@ export interface ProjectRestoreOptions extends BackupSourceOptions {
   readonly on?: string
   readonly as?: string
   readonly all?: boolean
+  /** The file of a recovery kit. */
+  readonly kit?: string
   readonly ignoreLoadErrors?: boolean
 }
 
@@ -34,9 +36,9 @@ export async function chooseRestore(
   name: string,
   options: ProjectRestoreOptions,
 ): Promise<RestoreChoice> {
-  const { at: atMs, from, on, as } = options
+  const { at: atMs, from, on, as, kit } = options
   const id = options.backup ?? options.snapshot
-  const needsBackup = (from ?? on ?? as) !== undefined
+  const needsBackup = (from ?? on ?? as ?? kit) !== undefined
   if (id !== undefined && snapshotsIn([id]).length > 0) {
     if (!needsBackup) return { kind: 'snapshot', id }
     throw new CliError(

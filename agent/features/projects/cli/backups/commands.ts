@@ -4,6 +4,7 @@ import { nonEmpty } from '../../../../cli/argument-values.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import { onlyInFullHelp } from '../../../../cli/help/marks.ts'
 import type { CliIo } from '../../../../cli/io.ts'
+import { kitOption } from '../../kit/option.ts'
 import { about, changing, forGroup, JSON_OPTION, YES_OPTION } from '../about.ts'
 import { pastMoment } from '../moment.ts'
 import { negationOf, optionOf } from '../setting-options.ts'
@@ -65,6 +66,7 @@ export function restoreCommand(io: CliIo): Command {
     'gitea --backup 3fa9c210 --as gitea-old',
     'gitea --from s3:https://s3.example.com/backups --secret s3-keys --password-file password.txt',
     '--all',
+    '--all --kit kit.txt',
   )
     .addOption(
       new Option(
@@ -90,11 +92,12 @@ export function restoreCommand(io: CliIo): Command {
     .addOption(
       new Option(
         '--all',
-        'restore every project with backups whose host is lost, or that lacks its data or has failed',
+        'restore every project with backups whose host is lost, or that lacks its data or has failed; with --kit also those that the cluster lacks',
       ).conflicts(['backup', 'snapshot', 'as', 'from', 'secret', 'hostKey', 'passwordFile']),
     )
   command.registeredArguments[0]?.argOptional()
   return withSourceOptions(forGroup(command))
+    .addOption(kitOption())
     .option(...YES_OPTION)
     .action(async (name: string | undefined, options: ProjectRestoreOptions) => {
       if ((name === undefined) !== (options.all === true))

@@ -70,7 +70,8 @@ export function backupPlanLines(subject: BackupSubject, plan: BackupPlan): reado
 export function shownPassword(password: string): readonly string[] {
   return [
     `Password: ${password}`,
-    'It is shown only this once. Store it outside the cluster: nobody can read the backups without it.',
+    'Store it outside the cluster: nobody can read the backups without it.',
+    '`sudo constellation recovery-kit FILE` writes it to one page, with all else that a new server needs.',
   ]
 }
 

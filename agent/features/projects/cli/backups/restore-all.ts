@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ApiClient } from '../../../../cli/api-client.ts'
-import { connect } from '../../../../cli/client-command.ts'
 import { CliError } from '../../../../cli/errors.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { paragraphs } from '../../../../cli/table.ts'
 import { untilSignal } from '../../../../process/signals.ts'
 import type { BackupRestoreAnswer } from '../../api/answers.ts'
 import type { BackedUpProjects } from '../../api/backups/answers.ts'
+import { connectWithKit, missingProjects, restoreMiddlewares } from '../../kit/restore-steps.ts'
 import { call } from '../calls.ts'
 import { warnAndConfirm } from '../changes.ts'
 import { watchAndTell } from '../watching/watch.ts'
@@ -19,14 +19,19 @@ const POLL_MS = 500
 
 /** `projects restore --all`. A project that cannot be restored does not hold up the others. */
 export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): Promise<void> {
-  const api = await connect(options, io)
+  const [api, kit] = await connectWithKit(io, options)
   const tell = (line: string): void => (options.json === true ? io.note(line) : io.print(line))
-  const { projects, mayBeStale } = await settledProjects(api, tell)
+  const { projects: known, mayBeStale } = await settledProjects(api, tell)
   if (mayBeStale)
     throw new CliError(
       'CLI_BUSY',
       'the cluster has no leader; `constellation status` says which hosts it lacks',
     )
+  const { names: missing = [], lines: omissions = [] } = kit ? await missingProjects(api, kit, known) : {}
+  const projects: BackedUpProjects['projects'] = [
+    ...known.filter(({ name }) => !missing.includes(name)),
+    ...missing.map((name) => ({ name, damage: 'only the kit has it', isPending: false })),
+  ]
   const results = new Map<string, object>()
   const attempt = (
     name: string,
@@ -35,6 +40,7 @@ export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): 
     postRestore(api, name, {
       ...order,
       on: options.on,
+      kit: kit?.repositories.some((each) => each.name === name) ? kit.page : undefined,
       ignoresLoadErrors: options.ignoreLoadErrors,
       groups: projects.find((each) => each.name === name)?.groups,
     }).catch((error) => {
@@ -57,10 +63,15 @@ export async function runRestoreAll(io: CliIo, options: ProjectRestoreOptions): 
   }
   const spared = projects.flatMap(({ name, damage }) => (damage === null ? name : []))
   if (spared.length > 0) tell(`Left as they are: ${spared.join(', ')}`)
-  if (projects.length === 0) tell('No project has a backup target; restore one by name with --from TARGET.')
+  for (const line of omissions) tell(line)
+  if (projects.length === 0 && kit === undefined)
+    tell(
+      'No project has a backup target; give a recovery kit with --kit FILE, or restore one by name with --from TARGET.',
+    )
   if (previews.length > 0)
     await warnAndConfirm(io, 'all', options, paragraphs(previews.map(({ lines }) => lines)))
 
+  if (kit !== undefined && previews.length > 0) await restoreMiddlewares(io, api, kit)
   // All begin before any is watched, so that Ctrl-C leaves none out.
   const begun: BackupRestoreAnswer[] = []
   for (const { name, backup } of previews) {

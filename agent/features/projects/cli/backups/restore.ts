@@ -5,6 +5,7 @@ import type { CliIo } from '../../../../cli/io.ts'
 import { localTime } from '../../../../cli/table.ts'
 import type { BackupRestoreAnswer } from '../../api/answers.ts'
 import type { BackupRestoreOrder } from '../../backups/operations.ts'
+import { connectWithKit, restoreMiddlewares } from '../../kit/restore-steps.ts'
 import { call, pathOf } from '../calls.ts'
 import { warnAndConfirm } from '../changes.ts'
 import { resolveGroup } from '../groups.ts'
@@ -18,7 +19,8 @@ import { restoreGoal } from './restore-goal.ts'
 
 /** `projects restore NAME`, or `NAME/SERVICE` for the data of one group. */
 export async function runRestore(io: CliIo, address: string, options: ProjectRestoreOptions): Promise<void> {
-  const [api, from] = await connectWithTarget(io, options, 'from')
+  const [api, kit] = await connectWithKit(io, options)
+  const [, from] = await connectWithTarget(io, options, 'from')
   const [name = '', service] = address.split('/')
   const record = service === undefined ? name : await resolveGroup(io, options, address, 'main')
   const { kind, id } = await chooseRestore(io, api, record, options)
@@ -30,6 +32,7 @@ export async function runRestore(io: CliIo, address: string, options: ProjectRes
     })
   const order = {
     from,
+    kit: kit?.page,
     on: options.on,
     as: options.as,
     ignoresLoadErrors: options.ignoreLoadErrors,
@@ -39,6 +42,7 @@ export async function runRestore(io: CliIo, address: string, options: ProjectRes
   const dryRun = options.yes !== true
   const preview = await postRestore(api, name, { ...order, backup: id, atMs, dryRun })
   await warnAndConfirm(io, options.as ?? name, options, previewLines(name, preview))
+  if (kit !== undefined && options.as === undefined) await restoreMiddlewares(io, api, kit)
   const { project, backup } = dryRun
     ? await postRestore(api, name, { ...order, backup: idsOf(preview) })
     : preview

@@ -15,7 +15,13 @@ import { projectServer } from '../api/server.ts'
 /** By `ADDRESS/NAME`. The backup with the id `bN` is the manifest at the index N, and was made at the time N * `everyMs`. */
 type ModelRepositories = Map<
   string,
-  { readonly password: string; readonly manifests: BackupManifest[]; everyMs?: number; tags?: object[] }
+  {
+    readonly password: string
+    readonly manifests: BackupManifest[]
+    everyMs?: number
+    credential?: string
+    tags?: object[]
+  }
 > & { bare?: string[]; beforeAnswer?: (name: string) => Promise<void> }
 
 /** The real operations and records, with hosts that answer from `repositories`. */
@@ -34,6 +40,8 @@ export async function clusterWithTargets(
     const { address, name, password } = question.access
     await repositories.beforeAnswer?.(name)
     const found = repositories.get(`${address}/${name}`)
+    if (found?.credential !== undefined && found.credential !== question.access.credential)
+      return { code: 'RESTIC_DENIED', message: 'wrong keys' }
     if (found && found.password !== password)
       return { code: 'RESTIC_WRONG_PASSWORD', message: 'wrong password' }
     if (question.kind === 'probe')

@@ -1,0 +1,36 @@
+import { withAddress } from '../../../../providers/projects/model/wording.ts'
+import { chosenBackup, withoutMisdated } from '../backups/choice.ts'
+import type { BackupsContext } from '../backups/context.ts'
+import { searchBackups } from '../backups/listing.ts'
+import { manifestOf } from '../backups/restore.ts'
+import { KitSource } from '../kit/restoring.ts'
+import type { CheckoutRequest } from './answers.ts'
+import type { StoredFiles } from './operation.ts'
+
+/** As `BackupOperations.readFiles`. */
+export async function filesInBackup(
+  context: BackupsContext,
+  name: string,
+  order: CheckoutRequest,
+  signal: AbortSignal,
+): Promise<StoredFiles> {
+  const search = await (order.kit === undefined
+    ? searchBackups(context, name, order.from, signal)
+    : new KitSource(context, name, order.kit).search(signal))
+  const candidates = withoutMisdated(search, order, context.clusterOf().nowMs)
+  // All groups and copies have the same files, so a backup of any of them will do.
+  const latest = candidates.found.findLast(({ atMs }) => atMs <= (order.atMs ?? atMs))
+  const found = chosenBackup(context, name, candidates, {
+    ...order,
+    backup: order.backup ?? latest?.id,
+    by: '',
+  })
+  const { version, split, bundle, declared } = await manifestOf(context, name, found, signal)
+  return {
+    versions: [version, ...(split?.groups ?? []).map((each) => each.version)],
+    bundle,
+    declared: declared?.bundle,
+    backup: found.id,
+    notes: search.problems.map((problem) => `A newer backup may be out of reach: ${withAddress(problem)}.`),
+  }
+}

@@ -1,0 +1,161 @@
+/* `projects checkout`: turns the sealed files of a version back into the folder that a user has deployed. */
+
+import { posix } from 'node:path'
+import { ComposeError } from '../../../../providers/compose/errors.ts'
+import {
+  compareFolder,
+  envLines,
+  filesOfCompose,
+  leadingLines,
+  pathInFolder,
+  readerOf,
+} from '../../../../providers/projects/data/release/compose-folder.ts'
+import { groupsOf } from '../../../../providers/projects/model/groups.ts'
+import { declaredBundleOf, versionOf } from '../../../../providers/projects/model/record.ts'
+import type { Bundle, Version } from '../../../../providers/projects/model/version.ts'
+import { refused } from '../../../../providers/projects/schedule/placement-change.ts'
+import { flawOf } from '../../../../providers/projects/spec/bounds.ts'
+import { OF_THE_USER } from '../../../../providers/projects/spec/environment.ts'
+import { listed } from '../../../../runtime/words.ts'
+import type { ProjectsContext } from '../api/context.ts'
+import { projectAt } from '../api/project-routes.ts'
+import { haveSameTexts } from '../deploy/settings/same-version.ts'
+import type { CheckoutAnswer, CheckoutRequest } from './answers.ts'
+
+/** The files of a version, wherever they were found. */
+export interface StoredFiles {
+  /** The version of each group, with the main one first. */
+  readonly versions: readonly [Version, ...Version[]]
+  readonly bundle: Bundle
+  /** The files of a later deploy that has only written down the settings, and so has made no version. */
+  readonly declared?: Bundle | undefined
+  readonly backup?: string
+  readonly notes: readonly string[]
+}
+
+type FolderFile = CheckoutAnswer['files'][number]
+
+/** Returns the files of a project. @throws ProjectError */
+export async function checkoutOf(
+  context: ProjectsContext,
+  given: string,
+  order: CheckoutRequest,
+  signal: AbortSignal,
+): Promise<CheckoutAnswer> {
+  const { projects, backups } = context.store
+  const name = projects.values.get(given)?.partOf ?? given
+  const needsBackup =
+    Object.keys(order).length > 0 || (!projects.values.has(name) && backups.values.has(name))
+  const stored = needsBackup
+    ? await context.backups.readFiles(name, order, signal)
+    : filesInCluster(context, name)
+  const { versions, declared, backup } = stored
+  const bundle = declared && haveSameTexts(declared, stored.bundle) ? declared : stored.bundle
+  const flaw = flawOf(bundle)
+  if (flaw !== null) throw refused(`those files cannot be used: ${flaw}`)
+  const folder = posix.dirname(bundle.composeFiles[0] ?? '')
+  const variables = await variablesFor(name, bundle)
+  return {
+    version: versions[0].number,
+    ...(backup && { backup }),
+    folder,
+    files: withVariables(await filesOf(name, bundle, folder), posix.join(folder, '.env'), variables),
+    notes: [...stored.notes, ...notesOn(bundle, versions, Object.keys(variables))],
+  }
+}
+
+function filesInCluster(context: ProjectsContext, name: string): StoredFiles {
+  const { store } = context
+  const main = projectAt(context, name)
+  const version = versionOf(main, main.current) ?? main.versions.at(-1)
+  const bundle = version && store.bundle(version.bundle)
+  if (!version || !bundle)
+    throw refused(
+      `this node cannot read the files of "${name}"`,
+      'get them from a backup with --at or --backup',
+    )
+  const others = groupsOf(name, store.projects.values.values()).slice(1)
+  return {
+    versions: [version, ...others.flatMap((each) => versionOf(each, version.number) ?? [])],
+    bundle,
+    declared: store.bundle(declaredBundleOf(main) ?? '') ?? undefined,
+    notes: main.follows
+      ? [`The project follows the source "${main.follows.source}", so change its files there.`]
+      : [],
+  }
+}
+
+/** Returns what `.env` must set, so that a deploy of the folder needs no variable, `--name`, `-f` or `--profile`. */
+async function variablesFor(name: string, bundle: Bundle): Promise<Readonly<Record<string, string>>> {
+  try {
+    // The folder may be renamed later, so the comparison gives it a name that is not that of the project.
+    return (await compareFolder(name, bundle, `/not-${name}`, readerOf(bundle))).variables
+  } catch (error) {
+    if (!(error instanceof ComposeError)) throw error
+    // Plain Compose cannot read some files that a deploy can, such as those with variables that differ by host.
+    const given = Object.entries(bundle.variables).filter(([key]) => key !== 'PWD' && !OF_THE_USER.has(key))
+    const files = bundle.composeFiles.map((path) => pathInFolder(bundle, path)).join(':')
+    return { ...Object.fromEntries(given), COMPOSE_PROJECT_NAME: name, COMPOSE_FILE: files }
+  }
+}
+
+/** Returns the shipped files, and those of writable folders as the user has last deployed them. */
+async function filesOf(name: string, bundle: Bundle, folder: string): Promise<readonly FolderFile[]> {
+  const unmounted = await filesOfCompose(name, bundle).catch((error) => {
+    if (error instanceof ComposeError) return new Set(['.env'])
+    throw error
+  })
+  const shipped = bundle.files.map(({ path, base64, isExecutable, salt }) => {
+    const isPrivate = salt !== undefined || unmounted.has(pathInFolder(bundle, path))
+    return { path, base64, mode: (isExecutable ? 0o755 : 0o644) & (isPrivate ? 0o700 : 0o777) }
+  })
+  const writable = (bundle.writable ?? []).flatMap(({ key, files }) =>
+    files.flatMap(({ path, base64, mode, isFound }) =>
+      base64 === null || isFound
+        ? []
+        : { path: posix.join(folder, key.replace(/^folder:/, ''), path), base64, mode: mode & 0o755 },
+    ),
+  )
+  return [...new Map([...writable, ...shipped].map((each) => [each.path, each])).values()]
+}
+
+function withVariables(
+  files: readonly FolderFile[],
+  path: string,
+  variables: Readonly<Record<string, string>>,
+): FolderFile[] {
+  if (Object.keys(variables).length === 0) return [...files]
+  const written = Buffer.from(files.find((each) => each.path === path)?.base64 ?? '', 'base64')
+    .toString()
+    .replace(/^\uFEFF/, '')
+  const text = `${leadingLines(written, variables)}${written}${/(^|\n)$/.test(written) ? '' : '\n'}${envLines(variables)}`
+  return [
+    ...files.filter((each) => each.path !== path),
+    { path, base64: Buffer.from(text).toString('base64'), mode: 0o600 },
+  ]
+}
+
+function notesOn(
+  { files, logins, variables }: Bundle,
+  versions: readonly Version[],
+  added: readonly string[],
+): readonly string[] {
+  const decrypted = files.flatMap(({ path, salt }) => (salt === undefined ? [] : path))
+  const built = new Set(
+    versions.flatMap(({ images }) =>
+      Object.entries(images).flatMap(([name, { build }]) => (build ? name : [])),
+    ),
+  )
+  const notes = [
+    added.length > 0 && `.env has got ${listed(added)}, which the deploy had from elsewhere.`,
+    decrypted.length > 0 &&
+      `SOPS had encrypted ${listed(decrypted)}. Here that is clear text, so keep it out of git.`,
+    built.size > 0 &&
+      `The cluster keeps no sources of builds, so those of ${listed([...built])} are missing.`,
+    logins.length > 0 &&
+      `The deploy had a login for ${listed(logins.map(({ registry }) => registry))}, so run \`docker login\` first.`,
+    variables.HOME !== undefined &&
+      'The files use the home folder. If that differs here, deploy with --home.',
+  ]
+  return notes.flatMap((note) => note || [])
+}

@@ -1,0 +1,161 @@
+/* What the recovery kit of this cluster holds now, and what an earlier one lacks of that. */
+
+import { hash } from 'node:crypto'
+import {
+  allTargetsOf,
+  type BackupPolicy,
+  CLUSTER_POLICY,
+} from '../../../../providers/projects/model/backups/policy.ts'
+import { isRemoved, liveVersions } from '../../../../providers/projects/model/record.ts'
+import { byName, compareText } from '../../../../runtime/text.ts'
+import { SEALED_PREFIX } from '../../traefik/logins/stored.ts'
+import type { ProjectRecords } from '../deploy/records.ts'
+import type { KitRepository, RecoveryKit } from './kit.ts'
+
+type Records = Pick<ProjectRecords, 'store' | 'secrets'>
+
+/** The parts of a kit that can get out of date. */
+type KitParts = Pick<RecoveryKit, 'repositories' | 'keys' | 'middlewares'>
+
+/** One thing that a kit must have. */
+export interface KitNeed {
+  /** It changes with the thing. */
+  readonly mark: string
+  /** For people, after "lacks". */
+  readonly text: string
+}
+
+/** Returns the kit of this moment, and a sentence for each part that is missing because this node cannot read its secret. */
+export function presentKit(
+  records: Records,
+  top: Pick<RecoveryKit, 'host' | 'writtenMs'>,
+): { readonly kit: RecoveryKit; readonly gaps: readonly string[] } {
+  const { store, secrets } = records
+  const { repositories, keys, middlewares } = revisionsOf(records)
+  const gaps: string[] = []
+  const opened = <Entry>(text: string | undefined, gap: string, entry: (text: string) => Entry): Entry[] => {
+    if (text === undefined) gaps.push(`${gap}, which is missing or locked`)
+    return text === undefined ? [] : [entry(text)]
+  }
+  const textOf = (revision: string): string | undefined => store.secretValue(revision)?.toString()
+  const saved = new Set(repositories.map(({ name }) => name))
+  const kit: RecoveryKit = {
+    ...top,
+    repositories: repositories.flatMap((each) =>
+      opened(textOf(each.password), `the password of ${subjectOf(each)} in ${each.address}`, (password) => ({
+        ...each,
+        password,
+      })),
+    ),
+    keys: new Map(
+      [...keys].flatMap(([name, revision]) =>
+        opened(textOf(revision), `the secret "${name}"`, (text) => [name, text] as const),
+      ),
+    ),
+    middlewares: new Map(
+      [...middlewares.keys()].flatMap((name) =>
+        opened(
+          secrets.values.get(SEALED_PREFIX + name)?.text,
+          `the middleware "${name}"`,
+          (text) => [name, text] as const,
+        ),
+      ),
+    ),
+    unsaved: [...store.projects.values.values()]
+      .filter(
+        (each) =>
+          !each.partOf &&
+          !saved.has(each.name) &&
+          !isRemoved(each) &&
+          !liveVersions(each)[0]?.shape.isolation,
+      )
+      .map(({ name }) => name)
+      .sort(),
+  }
+  return { kit, gaps }
+}
+
+/** Returns what a kit must have now. The marks come from random revisions, so they are safe to store, and help nobody guess a password. */
+export function storableNeeds(records: Records): readonly KitNeed[] {
+  return needsOf(revisionsOf(records))
+}
+
+/** Returns what these parts hold. If they have values, the marks are as secret as those. */
+export function needsOf({ repositories, keys, middlewares }: KitParts): readonly KitNeed[] {
+  const need = (text: string, ...facts: readonly unknown[]): KitNeed => ({
+    text,
+    mark: hash('sha256', JSON.stringify([text, facts]), 'base64url').slice(0, 16),
+  })
+  return [
+    ...repositories.flatMap((each) => {
+      const { address, secret, hostKey, password, schedule, isRemoved } = each
+      const backups = `the backups of ${subjectOf(each)} in ${address}`
+      const { everyMs, verifyEveryMs, keep = {}, anchorMs, at } = schedule ?? {}
+      const minutes = [everyMs, verifyEveryMs].map((ms) => ms && Math.ceil(ms / 60_000))
+      return [
+        need(backups, secret, hostKey, password),
+        isRemoved
+          ? need(`the removal of ${subjectOf(each)}`)
+          : need(
+              `the present schedule of ${backups}`,
+              minutes,
+              Object.entries(keep).sort(),
+              at ? [at.hour, at.minute, at.timeZone] : anchorMs,
+            ),
+      ]
+    }),
+    ...[...keys].map(([name, value]) => need(`the present keys in the secret "${name}"`, value)),
+    ...[...middlewares].map(([name, value]) => need(`the present middleware "${name}"`, value)),
+  ]
+}
+
+/** Returns the texts of the needs that have none of these marks. A repository that is missing as a whole is named once. */
+export function lackedNeeds(needs: readonly KitNeed[], marks: readonly string[]): readonly string[] {
+  const known = new Set(marks)
+  const texts = new Set(needs.flatMap(({ mark, text }) => (known.has(mark) ? [] : text)))
+  return [...texts].filter(
+    (text) => !texts.values().some((other) => text === `the present schedule of ${other}`),
+  )
+}
+
+/** Names the owner of a repository, in the words that are hidden from those who may not read the project. */
+export function subjectOf({ name }: Pick<KitRepository, 'name'>): string {
+  return name === CLUSTER_POLICY ? 'the cluster' : `the project "${name}"`
+}
+
+/** Returns the parts of the kit with the revision of each secret value in its place. */
+function revisionsOf({ store, secrets }: Records): KitParts {
+  const repositories = [...store.backups.values.values()]
+    .sort(byName)
+    .flatMap((each) => repositoriesOf(store, each))
+  const names = new Set(repositories.flatMap(({ secret }) => secret ?? []))
+  const middlewares = [...secrets.values.keys(), ...secrets.locked].filter((name) =>
+    name.startsWith(SEALED_PREFIX),
+  )
+  return {
+    repositories,
+    keys: new Map([...names].map((name) => [name, store.secrets.values.get(name)?.revision ?? ''])),
+    middlewares: new Map(
+      middlewares
+        .sort(compareText)
+        .map((name) => [name.slice(SEALED_PREFIX.length), secrets.values.get(name)?.label ?? '']),
+    ),
+  }
+}
+
+function repositoriesOf(store: Records['store'], policy: BackupPolicy): readonly KitRepository[] {
+  const { name, anchorMs, at } = policy
+  const record = store.projects.values.get(name)
+  const isGone = name !== CLUSTER_POLICY && (record === undefined || isRemoved(record))
+  return allTargetsOf(policy).map(({ address, secret, hostKey, password }) => {
+    const access = { name, address, secret, hostKey, password, isRemoved: isGone }
+    const target = isGone ? undefined : policy.targets.find((each) => each.address === address)
+    if (target === undefined) return { ...access, schedule: null }
+    const { everyMs, verifyEveryMs, keep, passwordSecret } = target
+    return {
+      ...access,
+      ...(passwordSecret && { passwordSecret }),
+      schedule: { everyMs, verifyEveryMs, keep, anchorMs, ...(at && { at }) },
+    }
+  })
+}
