@@ -18,7 +18,8 @@ async function upload(
   const calls: Record<string, string[]> = { a: [], b: [] }
   const open = ({ address }: RepositoryAccess) => {
     const call = async (text: string): Promise<void> => {
-      if (address === 'b' && faults[text]) throw new ResticError(faults[text], 'a fault')
+      if (address === 'b' && faults[text] && !(text === 'list' && calls.b.includes('create')))
+        throw new ResticError(faults[text], 'a fault')
       if (text !== 'list') calls[address].push(text)
     }
     return {
