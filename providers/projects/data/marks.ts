@@ -173,6 +173,8 @@ export interface ProofMark {
   readonly places: DataLocations
   /** The `PlaceContents.digest` of each as it was copied, by its `identity`. Null if it had changed before a digest was taken. */
   readonly digests: Readonly<Record<string, string | null>>
+  /** No move has made these copies: a removal has given them back from this pool. */
+  readonly pool?: string
 }
 
 /** What this host knows about a move that copies its data, until that becomes a `ProofMark`. */

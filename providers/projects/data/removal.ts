@@ -127,7 +127,8 @@ async function forget(
       ...notes.flatMap(({ id, pools }) =>
         pools === undefined && remaining.length === 0 ? (`note-${id}` as const) : [],
       ),
-      ...proofs.flatMap(({ id }) =>
+      ...proofs.flatMap(({ id, pool }) =>
+        (pool !== undefined && outside.length > 0) ||
         [...left, ...kept].some((mark) => mark.id === id && Object.values(mark.places).some(exists))
           ? []
           : (`proof-${id}` as const),

@@ -49,6 +49,7 @@ export function contentsLines(
 function itemsText(items: readonly PooledItem[]): string {
   const texts = items.map(({ key, name }) => {
     if (name !== null) return 'path' in name ? quoted(name.path) : `the volume ${quoted(name.volume)}`
+    if (key === 'folder:.') return 'the folder of the project'
     return /^(folder|path):/.test(key) ? quoted(selectorOf(key)) : itemText(key)
   })
   return [...new Set(texts)].join(', ')

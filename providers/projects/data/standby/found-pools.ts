@@ -3,6 +3,7 @@ import type { DataPlace } from '../../model/project.ts'
 import { holds } from '../places.ts'
 import type { FoundPool, HostSurvey } from '../survey.ts'
 import { namedVolumesIn } from './given-names.ts'
+import { unchangedGivenBack } from './giving-back.ts'
 import { placesIn, readIndex } from './layout.ts'
 import { type PoolHost, ProjectPool } from './project-pool.ts'
 
@@ -45,6 +46,11 @@ export async function withPools(
     })
   }
   if (pools.length === 0) return survey
+  const found = {
+    pools: pools.map(({ pool }) => pool),
+    places: [...Object.values(survey.places), ...survey.unused],
+  }
+  inPools.push(...(await unchangedGivenBack(host, project, found, signal)))
   const isOutside = (place: DataPlace): boolean => !inPools.some((each) => holds(each, place))
   const places = Object.fromEntries(Object.entries(survey.places).filter(([, place]) => isOutside(place)))
   return { ...survey, pools, places, unused: survey.unused.filter(isOutside) }

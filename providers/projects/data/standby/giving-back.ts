@@ -7,6 +7,8 @@ import { posix } from 'node:path'
 import { dataHolderOf, epochOf, isPooled } from '../../model/pooled.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
+import { lookAtPlaces } from '../account/contents.ts'
+import { proofOf, WALK_MS } from '../account/proofs.ts'
 import type { PooledItem } from '../account/summary.ts'
 import type { DataHost } from '../data-host.ts'
 import { syncDisks } from '../file-systems.ts'
@@ -19,6 +21,9 @@ import { adoptedFolders, userNameOf } from '../names/user-names.ts'
 import { type DataLocations, groupsOf, holds, shortHash } from '../places.ts'
 import { readIndex } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
+
+/** A deploy waits for this. */
+const COMPARE_MS = 5_000
 
 /** Returns what a pool of this host has under these keys, by the names that its user knows. */
 export function itemsInPool(
@@ -86,6 +91,12 @@ export async function giveBack(pool: ProjectPool, project: Project, signal: Abor
       }
       if (aside.length > 0) await host.marks.write(name, `kept-${mark.id}`, mark, signal)
       for (const copy of copies) await pool.files.copy({ ...copy, direction: 'out', isFinal: true }, signal)
+      await noteCopies(
+        pool,
+        id,
+        swaps.flatMap(({ staged }) => staged ?? []),
+        signal,
+      )
     } catch (err) {
       signal.throwIfAborted()
       host.log.warn(
@@ -98,6 +109,42 @@ export async function giveBack(pool: ProjectPool, project: Project, signal: Abor
   await pool.hideNames(signal)
   await host.marks.alone(name, () => takeNames(host, project, id, swaps, signal))
   return true
+}
+
+/**
+ * Returns those of these places that a removal has given back from one of these pools, and that have not changed since. If the pool is
+ * recovered from the trash, they are no other data beside it.
+ */
+export async function unchangedGivenBack(
+  host: DataHost,
+  project: string,
+  { pools, places }: { readonly pools: readonly string[]; readonly places: readonly DataPlace[] },
+  signal: AbortSignal,
+): Promise<readonly DataPlace[]> {
+  const paths = places.filter((place) => 'path' in place)
+  if (paths.length === 0) return []
+  // A recovery adds a letter to the name of a pool.
+  const proofs = (await host.marks.read(project, signal)).proofs.filter(
+    ({ pool }) => pool !== undefined && pools.some((each) => each.startsWith(pool)),
+  )
+  const found = await lookAtPlaces(host, proofs.length > 0 ? paths : [], { limitMs: COMPARE_MS }, signal)
+  return paths.filter((_, at) =>
+    proofs.some(({ id }) => proofOf({ proofs }, id, found[at] ?? null) === 'unchanged'),
+  )
+}
+
+/** Notes the digests of copies before any user can reach them. */
+async function noteCopies(
+  { host, name: pool, record }: ProjectPool,
+  id: string,
+  copies: readonly DataPlace[],
+  signal: AbortSignal,
+): Promise<void> {
+  const found = await lookAtPlaces(host, copies, { limitMs: WALK_MS }, signal)
+  const digests = Object.fromEntries(
+    found.flatMap((each) => (each?.identity ? [[each.identity, each.digest]] : [])),
+  )
+  await host.marks.write(record, `proof-${id}`, { id, places: {}, digests, pool }, signal)
 }
 
 /** Plans a swap for each of these names that has no data of its own. */
