@@ -7,13 +7,13 @@ import type {
 } from '../../../../providers/projects/model/backups/policy.ts'
 import type { StoredBackup } from '../../../../providers/projects/model/backups/tags.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
+import type { Bundle, Version } from '../../../../providers/projects/model/version.ts'
 import type { Retention } from '../../../../providers/restic/snapshot.ts'
 import type { ZonedTime } from '../../../../providers/schedules/time-zone.ts'
 import type { RestoreCall } from '../../../cluster/snapshot/backups.ts'
 import type { Choices } from '../../../cluster/snapshot/decision.ts'
 import type { RestoreReport } from '../../../cluster/snapshot/plan.ts'
 import type { CheckoutRequest } from '../checkout/answers.ts'
-import type { StoredFiles } from '../checkout/operation.ts'
 import type { KitCheck } from '../kit/answers.ts'
 import type { DeclaredBackupsOrder, DeclaredBackupsPlan } from './declared/order.ts'
 
@@ -108,6 +108,17 @@ export interface BegunRestore {
   /** The backups that further groups get. */
   readonly others: readonly ListedBackup[]
   /** What the user should know before agreeing, in whole sentences. */
+  readonly notes: readonly string[]
+}
+
+/** The files of a version, wherever they were found. */
+export interface StoredFiles {
+  /** The version of each group, with the main one first. */
+  readonly versions: readonly [Version, ...Version[]]
+  readonly bundle: Bundle
+  /** The files of a later deploy that has only written down the settings, and so has made no version. */
+  readonly declared?: Bundle | undefined
+  readonly backup?: string
   readonly notes: readonly string[]
 }
 

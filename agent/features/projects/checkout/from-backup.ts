@@ -2,10 +2,10 @@ import { withAddress } from '../../../../providers/projects/model/wording.ts'
 import { chosenBackup, withoutMisdated } from '../backups/choice.ts'
 import type { BackupsContext } from '../backups/context.ts'
 import { searchBackups } from '../backups/listing.ts'
+import type { StoredFiles } from '../backups/operations.ts'
 import { manifestOf } from '../backups/restore.ts'
 import { KitSource } from '../kit/restoring.ts'
 import type { CheckoutRequest } from './answers.ts'
-import type { StoredFiles } from './operation.ts'
 
 /** As `BackupOperations.readFiles`. */
 export async function filesInBackup(

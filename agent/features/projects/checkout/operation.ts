@@ -19,19 +19,9 @@ import { OF_THE_USER } from '../../../../providers/projects/spec/environment.ts'
 import { listed } from '../../../../runtime/words.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { projectAt } from '../api/project-routes.ts'
+import type { StoredFiles } from '../backups/operations.ts'
 import { haveSameTexts } from '../deploy/settings/same-version.ts'
 import type { CheckoutAnswer, CheckoutRequest } from './answers.ts'
-
-/** The files of a version, wherever they were found. */
-export interface StoredFiles {
-  /** The version of each group, with the main one first. */
-  readonly versions: readonly [Version, ...Version[]]
-  readonly bundle: Bundle
-  /** The files of a later deploy that has only written down the settings, and so has made no version. */
-  readonly declared?: Bundle | undefined
-  readonly backup?: string
-  readonly notes: readonly string[]
-}
 
 type FolderFile = CheckoutAnswer['files'][number]
 

@@ -52,7 +52,7 @@ t.test('the folder deploys again without any option', async (t) => {
 
 t.test('variables of the environment come back in .env', async (t) => {
   const { type, run, at } = await kitSite(t)
-  const request = requestOf(`${WEB}    environment: [A=$A, B=$B]\n`, {}, { '.env': 'B=${A}!' })
+  const request = requestOf(`${WEB}    environment: [A=$A, B=$B]\n`, {}, { '.env': `B=\${A}!` })
   await run({ bundle: { ...request.bundle, variables: { A: 'a "$b"\nc' } } })
   await type('projects checkout shop ~/other')
   t.match(readFileSync(at('other/.env'), 'utf8'), /^A=.*\nB=/)
