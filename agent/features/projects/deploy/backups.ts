@@ -1,7 +1,9 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import type { KvOperation } from '../../../../consensus/client.ts'
 import { localKeysOf } from '../../../../providers/projects/backups/selection.ts'
 import { withImageVolumes } from '../../../../providers/projects/data/items.ts'
+import { withFallback } from '../../../../providers/projects/model/backups/fallback.ts'
 import type { Home } from '../../../../providers/projects/model/project.ts'
 import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
@@ -89,7 +91,22 @@ export function withBackups(
         : plan.confirmation && { ...plan.confirmation, digest: hash('sha256', agreed, 'base64url') },
   }
   if (refusals.length > 0) return { answer }
-  return { ...decision, answer, operations: [...(decision.operations ?? []), ...operations] }
+  const writes = operations.map((each) => untilFailure(context, inquiry.name, plan, each))
+  return { ...decision, answer, operations: [...(decision.operations ?? []), ...writes] }
+}
+
+/** Lets the operation that stores a policy keep the present settings too, if the deploy may yet go back to the running version. */
+function untilFailure(
+  { store }: ProjectsContext,
+  name: string,
+  { from, version }: DeployPlan,
+  operation: KvOperation,
+): KvOperation {
+  const isPolicy = operation.verb === 'set' && operation.key === store.prefixes.backups + name
+  if (!isPolicy || from === null || version === from) return operation
+  const next = JSON.parse(Buffer.from(operation.value).toString())
+  const policy = withFallback(next, store.backups.values.get(name), from)
+  return { ...operation, value: Buffer.from(JSON.stringify(policy)) }
 }
 
 /** Refuses to carry out a plan whose backups have no password. The agent generates none, since nobody would get to keep it. */
