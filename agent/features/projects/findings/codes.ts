@@ -217,7 +217,7 @@ export const PROJECT_CODES = {
     meaning:
       "The pool of a project cannot grow, because the host's disk is nearly full. Old snapshots are deleted first, then copying stops, and finally the application's writes fail.",
     remedy:
-      'Free space on the disk that holds `projects.data_dir` on that host. The pool then grows by itself.',
+      'Free space on the disk that holds `projects.data_dir` on that host. Deleted data and snapshots take room until `sudo constellation projects data --delete trash` empties the trash. The pool then grows by itself.',
   },
   'project-pool-failing': {
     check: 'projects',
@@ -299,7 +299,7 @@ export const PROJECT_CODES = {
     meaning:
       "The disk of Docker's data or of `projects.data_dir` has less than 10% and less than 5 GB free, or has filled for an hour at a rate that leaves less than 12 hours. Below 2% and 256 MB this is a failure.",
     remedy:
-      '`constellation projects top` shows the data of each project, and `docker system df` the images. Delete what you do not need, enlarge the disk, or move a project with `constellation projects move`.',
+      '`constellation projects top` shows the data of each project, and `docker system df` the images. Deleted data take room until `sudo constellation projects data --delete trash` empties the trash. Delete what you do not need, enlarge the disk, or move a project with `constellation projects move`.',
   },
   'project-dependency-failing': {
     check: 'projects',
