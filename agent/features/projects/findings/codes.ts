@@ -234,7 +234,7 @@ export const PROJECT_CODES = {
     meaning:
       'A host does not start its copy, because data that it should have are missing, were deleted and created again, or were left behind by a move.',
     remedy:
-      '`constellation projects NAME` says which data, and how to go on with newer ones on another host. If they are missing and you have made backups, `sudo constellation projects restore NAME` brings back the newest backup. To put them back by hand, run `sudo constellation projects stop NAME`, so that it does not start on a part of them, copy them, and run `sudo constellation projects start NAME`. A volume that you have created also needs `sudo constellation projects move NAME HOST --existing`. To begin without them: `sudo constellation projects move NAME HOST --empty`.',
+      '`constellation projects NAME` says which data, and how to go on with newer ones on another host. If they are missing and you have made backups, `sudo constellation projects restore NAME` brings back the newest backup. To put them back by hand, run `sudo constellation projects stop NAME`, so that it does not start on a part of them, copy them, and run `sudo constellation projects start NAME`. A volume or a folder such as `./data` that you have created anew also needs `sudo constellation projects move NAME HOST --existing`. To begin without them: `sudo constellation projects move NAME HOST --empty`.',
   },
   'project-files-missing': {
     check: 'projects',
