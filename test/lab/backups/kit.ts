@@ -17,7 +17,7 @@ import { BLOG, WORDPRESS_COMPOSE, WordPressAuthor } from './wordpress.ts'
 const POSTS = 12
 const BLOG_SETTINGS = `x-constellation:
   deploy:
-    domains: [${BLOG}=wordpress]
+    domains: [${BLOG}=wordpress:80]
     standby: true
     timezone: Europe/Berlin
     backup: { to: "${S3.address}", secret: s3_keys, at: "03:00", keep: 14d, verify_every: never }

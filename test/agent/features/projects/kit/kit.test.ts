@@ -211,3 +211,30 @@ t.test('a former target is read but not written, and a corrected address is used
     t.ok(policy()?.formerTargets?.some((each) => each.address === 'n3'))
   }
 })
+
+t.test(
+  'the logins of the cluster come back, and one that is refused does not hold up the data',
+  async (t) => {
+    const old = await withBackups(t)
+    const { secrets } = old.context
+    const login = JSON.stringify({ basicAuth: { users: ['ann:hash'] } })
+    const operations = Object.entries({ login, own: login, odd: '{"noSuchType":{}}' }).map(([name, text]) =>
+      secrets.storing(`middleware/${name}`, { label: '', text }),
+    )
+    await old.consensus.propose({ type: 'kv.txn', operations })
+    await secrets.refresh({})
+    await old.type('recovery-kit ~/kit')
+    const { type, files, root, record } = await kitSite(t, old.repositories)
+    await root('PUT /api/v1/traefik/middlewares', { own: { compress: {} } })
+    files({ kit: old.page() })
+    t.match(await type('projects restore --all --kit ~/kit --yes -d'), {
+      code: 1,
+      shown: /Failed: the middleware "odd"/,
+    })
+    t.has((await root('GET /api/v1/traefik/middlewares')).json().middlewares, [
+      { name: 'own', type: 'compress' },
+      { name: 'login', type: 'basicAuth' },
+    ])
+    t.ok(record().move?.backup)
+  },
+)
