@@ -6,13 +6,14 @@ import { runInProcess } from '../../agent/cli/run.ts'
 import { until } from '../../until.ts'
 import { Cluster } from '../cluster.ts'
 import { RealEngine } from '../docker/engine.ts'
+import { shareMounts } from '../pools/site.ts'
 
 export const PATIENT = { within: 120_000 }
 const PASSWORD = 'sesame'
 const LIMITS = ['nofile', 'nproc'].map((name) => `--default-ulimit=${name}=4096:4096`)
 
 /** Three real agents. n1 and n2 each have a Docker engine; n3 only votes, and takes all commands. */
-export async function openSite(t) {
+export async function openSite(t, { hasPools = false } = {}) {
   const flags = ['--iptables=false', '--ip-forward=false', ...LIMITS]
   const engines = { n1: new RealEngine('docker', flags), n2: new RealEngine('docker', flags) }
   t.teardown(() => Promise.all(Object.values(engines).map((engine) => engine.close())))
@@ -29,6 +30,7 @@ export async function openSite(t) {
       }),
     },
   }))
+  if (hasPools) for (const engine of Object.values(engines)) await shareMounts(engine)
   await engines.n1.start()
   await Promise.all([engines.n2.start(), engines.n1.load(), cluster.start()])
   const n3 = cluster.agent('n3')
