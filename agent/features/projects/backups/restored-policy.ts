@@ -101,7 +101,7 @@ export function scheduleNotes(
   return targets.map(({ address, everyMs, keep, awaitsSchedule, firstId }) =>
     awaitsSchedule
       ? `The backup does not say how often backups to ${address} ran, so none are scheduled. A deploy of a file with "backup" schedules them, and so does \`constellation projects backup ${name} --every 1d\`.`
-      : `Backups to ${address} resume${everyMs === null ? '' : ' at once, and then run'} ${scheduleText(everyMs, anchorMs, nowMs, at)}. They keep ${retentionText(keep)} backups.${firstId === undefined ? '' : ' The cluster that has written there so far then gets no more backups there.'}`,
+      : `Backups to ${address} resume${everyMs === null ? '' : ' at once, and then run'} ${scheduleText(everyMs, anchorMs, nowMs, at)}. They keep ${retentionText(keep)} backups.${firstId === undefined ? '' : ' The cluster that has written there so far then gets no more backups there; if it is still in use, restore a copy with --as instead.'}`,
   )
 }
 
