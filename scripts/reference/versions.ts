@@ -107,10 +107,13 @@ const USES: Readonly<Record<LevelName, LevelUse>> = {
     when: 'a deploy with a writable folder that [is compared](../reference/projects/edits.md)',
     meanwhile: 'The plan says that the folder is not compared',
   },
-  trash: {
-    feature: 'the trash',
-    when: 'a command deletes data of a project',
-    meanwhile: 'An older host deletes its data at once',
+  newPoolItems: {
+    feature: 'new data for the pool of a removed project',
+    when: 'a deploy continues with such a pool, and finds a volume or folder that it has never had',
+  },
+  libraryExclusions: {
+    feature: 'libraries that need no backup',
+    when: 'an exclusion of backups names a volume that the standby excludes',
   },
   jobRules: {
     feature: 'jobs that run once in the cluster',

@@ -79,14 +79,16 @@ export const LEVEL = {
   projectRules: 7,
   /** It knows `--confirm-writes`. An older host would answer at once, and an older scheduler would take over with a copy that lacks writes. */
   confirmedWrites: 7,
-  /** It moves deleted data into a trash. An older host deletes them at once. */
-  trash: 8,
+  /** It copies the data that a first deploy has found into an existing pool. An older host would start those items empty. */
+  newPoolItems: 8,
+  /** It knows that an exclusion of backups may name a volume outside the pool. An older host would omit all files of that name. */
+  libraryExclusions: 8,
 } as const
 
 export type Level = (typeof LEVEL)[keyof typeof LEVEL]
 
 /** The level of this release. */
-export const OWN_LEVEL: Level = LEVEL.trash
+export const OWN_LEVEL: Level = LEVEL.newPoolItems
 
 /** The first release of each level. */
 export const RELEASES: Readonly<Record<Level, string>> = {

@@ -17,6 +17,14 @@ export function namesItem(pattern: string, key: string): boolean {
   return exclusionOf(pattern, [key], []).patterns.includes(literal(pathInPool(key)))
 }
 
+/** Tells whether an exclusion names one of these items that is a volume. */
+export function namesVolume(
+  excludes: readonly string[],
+  items: readonly { readonly key: string }[],
+): boolean {
+  return items.some(({ key }) => key.startsWith('volume:') && excludes.some((each) => namesItem(each, key)))
+}
+
 /** Returns the keys of the items that the backups of these records lack, although no exclusion names them. */
 export function unsavedKeysOf(records: readonly Project[], excludes: readonly string[]): readonly string[] {
   const keys = new Set(records.flatMap(excludedOf).map(({ key }) => key))

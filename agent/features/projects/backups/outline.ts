@@ -5,7 +5,7 @@ import { requireExcludable } from '../../../../providers/projects/backups/exclus
 import { choicesFor, presentKeysOf } from '../../../../providers/projects/backups/groups.ts'
 import {
   decliningFlags,
-  namesItem,
+  namesVolume,
   unsavedKeysOf,
   unsavedText,
 } from '../../../../providers/projects/backups/libraries.ts'
@@ -23,8 +23,7 @@ import { type ParsedTarget, parseTarget, type SftpFolder } from '../../../../pro
 import { NEW_QUEUE } from '../../../../providers/schedules/queue.ts'
 import { distinct } from '../../../../runtime/json.ts'
 import { capitalized, lasting } from '../../../../runtime/words.ts'
-import { LEVEL } from '../../../cluster/levels/table.ts'
-import { refuseIf } from '../api/requests.ts'
+import { LEVEL, type Level } from '../../../cluster/levels/table.ts'
 import type { BackupsContext, ResticHost } from './context.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
 import { locationOf, resticGapOf } from './restic-hosts.ts'
@@ -37,16 +36,14 @@ const SHORT_MS = 13 * 60_000
 
 /** Returns what is saved and left out. @throws ProjectError `PRJ_REFUSED` if the dumps or the new exclusions do not fit the project */
 export function outlineOf(
-  context: BackupsContext,
+  { store }: BackupsContext,
   policy: BackupPolicy,
   change: PolicyChange,
 ): Omit<PolicyOutline, 'needsPassword'> {
-  const { store } = context
   const groups = savedGroupsOf(policy.name, store.projects.values.values())
   if (groups.length === 0) return { policy, method: null, saved: [], omitted: [] }
   const libraries = groups.flatMap(excludedOf).map(({ key }) => key)
   requireExcludable(change.excludes ?? [], [...groups.flatMap(presentKeysOf), ...libraries])
-  requireLibrariesKnown(context, policy.name, change.excludes ?? [])
   const outlines = groups
     .flatMap(recordsAtHomes)
     .map((each) => outlineOfGroup(each, choicesFor(each, groups, policy), policy, change))
@@ -125,22 +122,15 @@ export function targetOutlineOf(
   return { repositories, notes: notes.flatMap((note) => note || []) }
 }
 
-/**
- * Refuses exclusions that name a volume outside the pool while a host runs an earlier release, which would omit all files of that name.
- * @throws ProjectError `PRJ_REFUSED`
- */
-export function requireLibrariesKnown(
-  { levels, store }: Pick<BackupsContext, 'levels' | 'store'>,
+/** Returns the level that the backups of a project need with these exclusions. */
+export function levelOfExclusions(
+  { store }: Pick<BackupsContext, 'store'>,
   name: string,
-  excludes: readonly string[],
-): void {
-  const keys = groupsOf(name, store.projects.values.values())
-    .flatMap(excludedOf)
-    .map(({ key }) => key)
-  const namesVolume = keys.some(
-    (key) => key.startsWith('volume:') && excludes.some((each) => namesItem(each, key)),
-  )
-  refuseIf(namesVolume ? levels.refusal(LEVEL.trash) : null)
+  excludes: readonly string[] = [],
+): Level {
+  if (namesVolume(excludes, groupsOf(name, store.projects.values.values()).flatMap(excludedOf)))
+    return LEVEL.libraryExclusions
+  return excludes.some((pattern) => pattern.startsWith('!')) ? LEVEL.backupProofs : LEVEL.backups
 }
 
 /** Warns of intervals and targets that may not do what the user expects. */

@@ -25,7 +25,7 @@ import { commit, refresh, type WriteDecision } from '../deploy/records.ts'
 import type { BackupsContext } from './context.ts'
 import { searchTargets } from './listing.ts'
 import type { PolicyChange, PolicyOutline } from './operations.ts'
-import { outlineOf, targetOutlineOf } from './outline.ts'
+import { levelOfExclusions, outlineOf, targetOutlineOf } from './outline.ts'
 import { storingPolicy, TARGETS_MAX, withSchedules, withTarget, withTime } from './policy-edits.ts'
 import { requestUnlessDue, requirePolicy, targetIn } from './requests.ts'
 import { resticHostsOf } from './restic-hosts.ts'
@@ -73,10 +73,10 @@ export async function configure(
   ])
   const { named, probe, doubt, found = [] } = opened ?? {}
   const seals = needsSealing(context, draft.dumps)
-  const hasExceptions = change.excludes?.some((pattern) => pattern.startsWith('!'))
   if (!change.dryRun) {
     if (named?.target.password === '') throw refused('the first target of a cluster needs a password')
-    await context.levels.require(seals || hasExceptions ? LEVEL.backupProofs : LEVEL.backups, call)
+    await context.levels.require(levelOfExclusions(context, name, change.excludes), call)
+    if (seals) await context.levels.require(LEVEL.backupProofs, call)
     if (change.at) await context.levels.require(LEVEL.backupZones, call)
   }
   const decide = (): WriteDecision<PolicyOutline> => {

@@ -1,4 +1,5 @@
 import type { CallOptions } from '../../../../consensus/client.ts'
+import { namesVolume } from '../../../../providers/projects/backups/libraries.ts'
 import { takenDomains } from '../../../../providers/projects/domains/claims.ts'
 import { stepsOf } from '../../../../providers/projects/model/record.ts'
 import type { DataItem } from '../../../../providers/projects/model/version.ts'
@@ -9,6 +10,7 @@ import type { ProjectsContext } from '../api/context.ts'
 import type { Refusal } from '../api/deploy/answers.ts'
 import type { DeployInquiry, ProjectInquiry } from './inquiry.ts'
 import { levelOfVersion } from './level.ts'
+import { newToPool } from './moved-folders.ts'
 import { keyRefusal } from './sealed.ts'
 
 const NAMED_MAX = 5
@@ -40,7 +42,10 @@ function levelFor(inquiry: DeployInquiry): number {
 }
 
 /** Returns the level for what only a deploy checks, and a restore does not. */
-function levelOfOptions({ analysis, standby, request, from }: DeployInquiry): Level {
+function levelOfOptions({ analysis, standby, request, from, survey }: DeployInquiry): Level {
+  if (standby.found && Object.keys(newToPool(survey, standby.found)).length > 0) return LEVEL.newPoolItems
+  const libraries = analysis.shape.data.filter(({ scope }) => scope === 'excluded')
+  if (namesVolume(analysis.declared?.backup?.exclude?.value ?? [], libraries)) return LEVEL.libraryExclusions
   if (analysis.declared) return LEVEL.declaredSettings
   if (standby.confirmsWrites) return LEVEL.confirmedWrites
   if (request.forward?.length) return LEVEL.forwardedPorts

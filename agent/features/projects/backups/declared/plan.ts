@@ -7,7 +7,6 @@ import { SourceError } from '../../../../../providers/sources/errors.ts'
 import { adviceOf } from '../../../../../runtime/errors.ts'
 import type { Refusal } from '../../api/deploy/answers.ts'
 import type { BackupsContext } from '../context.ts'
-import { requireLibrariesKnown } from '../outline.ts'
 import { policyOrNew, storingPolicy, TARGETS_MAX } from '../policy-edits.ts'
 import { withSealedDumps } from '../sealed-dumps.ts'
 import { takeoverText, withTakeovers } from '../takeovers.ts'
@@ -67,7 +66,6 @@ export async function planDeclared(
       // The plan has not yet said which items stay outside a pool, so any item of the files may be named.
       const keys = groups.flatMap(({ keys, shape }) => [...keys, ...shape.data.map(({ key }) => key)])
       requireExcludable(policy.excludes, keys)
-      requireLibrariesKnown(context, name, policy.excludes)
     })
   if (refusals.length > 0) return { ...NOTHING, refusals }
   const obstacle = obstacleOf(context, order, examined)
