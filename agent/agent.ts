@@ -18,7 +18,7 @@ import { RecordFollower } from './cluster/settings/record-follower.ts'
 import type { Config } from './config/types.ts'
 import type { Feature } from './contract/feature.ts'
 import { tablesOf } from './contract/tables.ts'
-import type { Views } from './contract/views.ts'
+import type { FeatureViews } from './contract/views.ts'
 import { FEATURES } from './features/all.ts'
 import type { AgentReadiness } from './findings/readiness.ts'
 import { LEADER_WAIT_MS } from './http/base/leader-call.ts'
@@ -93,7 +93,7 @@ export class Agent {
   readonly #collaborators: AgentCollaborators
   readonly #loggers: Logger[] = []
   readonly #parts: Parts
-  readonly #views: Views = {}
+  readonly #views: FeatureViews = {}
   readonly #metrics = new Registry()
   /** Resolves when the others have been told that this node leaves. HTTP still answers then. */
   readonly #left = Promise.withResolvers<void>()
