@@ -15,8 +15,8 @@ import { quotedPlace } from '../api/detail.ts'
 import type { DeployInquiry } from './inquiry.ts'
 import type { PlanRemarks } from './notes.ts'
 
-/** A host that does not answer must not hold up the deploy of a project that runs elsewhere. */
-const LOOK_MS = 5_000
+/** A survey gives a silent host up by itself, and waits longer for a busy one. This bounds that wait for a project that runs elsewhere. */
+const LOOK_MS = 60_000
 
 /** Asks the hosts about a project that runs, if it has ever left one. Never rejects. */
 export async function inquireRefilled(
