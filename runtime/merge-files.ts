@@ -45,10 +45,13 @@ interface Planning {
 /** Thrown before any change, if an entry cannot be replaced. Its message follows the path. */
 export class MergeConflict extends Error {
   readonly path: string
+  /** The entry can be replaced once a container has stopped. */
+  readonly isBound: boolean
 
-  constructor(path: string, why: string) {
+  constructor(path: string, why: string, isBound = false) {
     super(why)
     this.path = path
+    this.isBound = isBound
   }
 }
 
@@ -69,8 +72,10 @@ async function plan(source: Buffer, target: Buffer, folder: Stats, planning: Pla
         : 'is a mount point, and cannot be replaced',
     )
   if (old?.isFile() && (await planning.isBound(target)))
-    refuse(
-      'is mounted alone by a running container, which would never see the new file (stop that container or its project first)',
+    throw new MergeConflict(
+      `${target}`,
+      'is mounted alone by a running container, which would never see the new file',
+      true,
     )
   if (old === null || !isFolder) planning.moves.push({ source, target, owner: old ?? folder })
   else

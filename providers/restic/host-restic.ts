@@ -84,7 +84,9 @@ export class HostRestic implements Restic {
   }
 
   async putInPlace(
-    ...[place, { staged, subpath, takesOwners, boundPaths = [] }, signal]: Parameters<Restic['putInPlace']>
+    ...[place, { staged, subpath, takesOwners, boundPaths = [], boundRemedy = '' }, signal]: Parameters<
+      Restic['putInPlace']
+    >
   ): Promise<void> {
     // The helper that renames sees only the place, so another one looks at the paths of the host.
     const inodes =
@@ -94,7 +96,7 @@ export class HostRestic implements Restic {
             this.#helpers.commandFor('identifyFiles', boundPaths),
             signal,
           )
-    const command = this.#helpers.commandFor('putInPlace', staged, subpath, takesOwners, inodes)
+    const command = this.#helpers.commandFor('putInPlace', staged, subpath, takesOwners, inodes, boundRemedy)
     const capabilities = ['CHOWN', 'FOWNER', 'FSETID']
     return this.#helpers.demand({ ...command, mounts: [mountOf(place, PLACE_PATH)], capabilities }, signal)
   }

@@ -162,6 +162,8 @@ export interface Restic {
       readonly subpath: string | null
       readonly takesOwners: boolean
       readonly boundPaths?: readonly string[]
+      /** The sentence that ends the error in that case. */
+      readonly boundRemedy?: string
     },
     signal: AbortSignal,
   ): Promise<void>

@@ -55,13 +55,7 @@ export async function serveFiles(
   if (order.action !== 'write') return readPlace(host, await open(client.signal), order.action, client)
   const requireInPlace = (): Promise<void> => requireUnmoved(host, project, client.signal)
   await requireInPlace()
-  await writePlace(
-    host,
-    { ...(await open(client.signal)), project: project.name },
-    order,
-    client,
-    requireInPlace,
-  )
+  await writePlace(host, { ...(await open(client.signal)), project }, order, client, requireInPlace)
   await requireInPlace().catch((error) => {
     throw new ProjectError('PRJ_FAILED', `the files were copied, but may not last: ${error.message}`)
   })

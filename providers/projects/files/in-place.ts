@@ -8,7 +8,8 @@ import { listBoundPaths } from '../data/bound-files.ts'
 import { TOP } from '../data/storage.ts'
 import { entriesOf, packed, type TarMember, TYPES } from '../data/tar.ts'
 import { ProjectError } from '../model/errors.ts'
-import type { DataPlace } from '../model/project.ts'
+import { projectOf } from '../model/groups.ts'
+import type { DataPlace, Project } from '../model/project.ts'
 import { refused } from '../schedule/placement-change.ts'
 import { pathBelow } from '../spec/mounts.ts'
 import { bytesOf, destinationOf, memberOf, moved, textOf, withTop } from './archives.ts'
@@ -54,7 +55,7 @@ export async function readPlace(
 /** Takes an archive into a place. @param beforeSwitch may throw to keep the files from taking their places */
 export async function writePlace(
   { restic, storage }: PlaceHost,
-  found: PlacedPath & { readonly project: string },
+  found: PlacedPath & { readonly project: Project },
   { path, isContents = false, keepsOwners = false }: FilesOrder,
   client: FilesClient,
   beforeSwitch: () => Promise<void>,
@@ -97,7 +98,7 @@ export async function writePlace(
   try {
     await storage.write(place, packed(arriving()), signal)
     const names = fileNames.size < NAMES_MAX ? fileNames : { has: () => true }
-    boundPaths = await listBoundPaths(storage, found.project, names, signal)
+    boundPaths = await listBoundPaths(storage, found.project.name, names, signal)
     await beforeSwitch()
   } catch (error) {
     await restic
@@ -107,7 +108,13 @@ export async function writePlace(
   }
   // A client that leaves now must not stop the renaming half way.
   const target = posix.join(subpath, posix.relative(shown, final))
-  await restic.putInPlace(place, { ...order, subpath: target, boundPaths }, new AbortController().signal)
+  const name = projectOf(found.project)
+  const boundRemedy = `Stop that container, as with \`constellation projects stop ${name}\`, copy again, and run \`constellation projects start ${name}\``
+  await restic.putInPlace(
+    place,
+    { ...order, subpath: target, boundPaths, boundRemedy },
+    new AbortController().signal,
+  )
 }
 
 /** The container would never see a file below another mount. */

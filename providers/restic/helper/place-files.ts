@@ -37,6 +37,7 @@ export async function putInPlace(
   subpath: string | null,
   takesOwners: boolean,
   boundInodes: readonly string[],
+  boundRemedy: string,
 ): Promise<void> {
   const folder = join(PLACE_PATH, dirname(staged))
   try {
@@ -51,7 +52,8 @@ export async function putInPlace(
   } catch (error) {
     if (!(error instanceof MergeConflict)) throw error
     const path = JSON.stringify(relative(PLACE_PATH, error.path))
-    throw new ResticError('RESTIC_FAILED', `${path} ${error.message}; nothing was copied`)
+    const remedy = error.isBound ? `. ${boundRemedy}` : ''
+    throw new ResticError('RESTIC_FAILED', `${path} ${error.message}; nothing was copied${remedy}`)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
