@@ -32,8 +32,6 @@ export interface DataChanges {
   readonly notes: readonly DataRemark[]
 }
 
-const ANEW = 'to go on without the old data, remove the project, which keeps them, and deploy it again'
-
 /**
  * What a new version does to the data of a project. The `VOLUME`s of a service's images must be among the `data` of both layouts, or of
  * neither. A plan knows them only for images that some host has, so hosts ask again before they start anything.
@@ -57,8 +55,11 @@ export function dataChanges(before: Layout, after: Layout, history: DataHistory)
   const added = entering.filter(({ key }) => origins.get(key)?.kind === 'new')
   const refusals: DataRemark[] = []
   const notes: DataRemark[] = []
+  // The name of a group begins with that of its project.
+  const [project] = history.prefixes.toSorted((a, b) => a.length - b.length)
+  const anew = `to go on without the old data, run \`sudo constellation projects remove ${project}\`, which keeps them, and deploy it again`
   const refuse = (message: string, remedy: string) =>
-    refusals.push({ where: null, message, remedy: `${remedy}; ${ANEW}` })
+    refusals.push({ where: null, message, remedy: `${remedy}; ${anew}` })
   const note = (message: string, remedy: string) => notes.push({ where: null, message, remedy })
   const displace = (item: DataItem, old: DataItem) => {
     const isNew = origins.get(item.key)?.kind === 'new'

@@ -114,7 +114,7 @@ function withContents(
   return {
     ...found,
     proof: proof === 'none' && isPending ? 'unfinished' : proof,
-    ...(contents && { contents: { modifiedAt, names, nameCount } }),
+    ...(contents?.identity && { contents: { modifiedAt, names, nameCount } }),
   }
 }
 

@@ -24,7 +24,7 @@ t.test('other data at the same path are refused, also with --yes', async (t) => 
   ]) {
     const { deploy, record, plan } = await running(t, before)
     t.match(await plan(`# again\n${before}`), { refusals: [], losses: undefined })
-    t.match(await deploy('-d --yes', after), { code: 1, err: /no longer sees/ })
+    t.match(await deploy('-d --yes', after), { code: 1, err: /projects remove shop`.*no longer sees/s })
     t.equal(record().rollout, null, safety('no service starts on other data'))
   }
 })
