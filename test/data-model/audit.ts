@@ -1,12 +1,14 @@
 /* The rule `listed`: searches the places that `projects data` lists for the markers of the ledger. */
 
-import { existsSync, readdirSync } from 'node:fs'
-import { posix } from 'node:path'
+import { existsSync, mkdtempDisposableSync, readdirSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, posix } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DataAccount } from '../../agent/features/projects/account/answers.ts'
 import type { AccountEntry } from '../../providers/projects/data/account/account.ts'
 import { api } from '../lab/contenders/constellation.ts'
-import { PROJECTS_DIR, quoted } from '../lab/lab.ts'
+import { PROJECTS_DIR } from '../lab/lab.ts'
+import { runCommand } from '../real/command.ts'
 import type { Host } from '../real/hosts/host.ts'
 import type { Entry, Find } from './ledger.ts'
 import { hasFile, list, onHost, pathsOf } from './observe.ts'
@@ -16,6 +18,7 @@ import type { Look } from './watch.ts'
 
 /** How long a marker may be in no listed place, for example until a former holder has kept its unsent writes. */
 const MISSING_MS_MAX = 45_000
+const IMAGE_MS_MAX = 120_000
 const PAUSE_MS = 5_000
 
 interface Survey {
@@ -26,13 +29,9 @@ interface Survey {
 
 /**
  * Reports the markers that neither a running service nor a listed place has. A listing starts containers on all hosts, so it is
- * spared while each marker is where the last one has found it, unless `isThorough`.
+ * spared while each marker is where the last one has found it, unless `play.auditsThoroughly` is set.
  */
-export async function audit(
-  play: Play,
-  { mounted }: Pick<Look, 'mounted'>,
-  isThorough: boolean,
-): Promise<void> {
+export async function audit(play: Play, { mounted }: Pick<Look, 'mounted'>): Promise<void> {
   const { cluster, watch } = play
   const { ledger } = watch
   const visible = new Set(mounted.flatMap(({ dir }) => list(dir)))
@@ -46,10 +45,11 @@ export async function audit(
     const stays = ({ place, path }: Find): boolean => existsSync(onHost(cluster.host(place.node), path))
     return !mayGo && finds.length > 0 && (lasting.length > 0 ? lasting.every(stays) : finds.some(stays))
   }
-  if (hidden.every((entry) => !isThorough && isInPlace(entry))) return
+  if (hidden.every((entry) => !play.auditsThoroughly && isInPlace(entry))) return
   for (const endMs = Date.now() + MISSING_MS_MAX; ; await sleep(PAUSE_MS)) {
     const seen = await survey(play)
-    if (seen === null) return
+    if (seen === null)
+      return play.log('A host does not list its places, so the rule "listed" waits for the next step')
     const missing = ledger.missing(hidden, seen.found, seen.places)
     if (missing.length > 0 && Date.now() < endMs) continue
     for (const [store, entries] of Map.groupBy(missing, (entry) => entry.store)) {
@@ -67,6 +67,7 @@ export async function audit(
       )
     }
     play.report(...ledger.judgeOffers(seen.found))
+    play.auditsThoroughly = false
     return ledger.adopt(seen.found, visible)
   }
 }
@@ -113,8 +114,7 @@ async function filesBelow(host: Host, folder: string): Promise<{ file: string; p
     list(onHost(host, `${folder}/btrfs`)).length === 0
   ) {
     const path = `${folder}/image`
-    const { out } = await host.run(`btrfs -vv restore --dry-run --snapshots ${quoted(path)} /tmp`)
-    return out.split('\n').map((line) => ({ file: posix.basename(line), path }))
+    return (await pathsInImage(onHost(host, path))).map((line) => ({ file: posix.basename(line), path }))
   }
   const files: { file: string; path: string }[] = []
   for (const entry of entriesOf(onHost(host, folder))) {
@@ -122,6 +122,18 @@ async function filesBelow(host: Host, folder: string): Promise<{ file: string; p
     files.push(...(entry.isDirectory() ? await filesBelow(host, path) : [{ file: entry.name, path }]))
   }
   return files
+}
+
+/** Reads a copy on this machine, since btrfs cannot tell on a host whether the image is mounted. @throws Error if that fails */
+async function pathsInImage(image: string): Promise<string[]> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'cst-image-'))
+  const script = 'cp --sparse=always "$0" image; btrfs -vv restore --dry-run --snapshots image .'
+  const { code, out, err } = await runCommand('sh', ['-ec', script, image], {
+    cwd: folder.path,
+    timeoutMs: IMAGE_MS_MAX,
+  })
+  if (code !== 0) throw new Error(`the pool ${image} cannot be read: ${err}`)
+  return out.split('\n')
 }
 
 /** A snapshot may be deleted while it is read. */

@@ -29,7 +29,9 @@ export async function homeOf(play: Play, project: Project): Promise<Host | undef
   )
     return undefined
   const detail = await play.watch.detail(project)
-  return detail === null || detail.groups !== undefined ? undefined : cluster.host(detail.summary.hosts[0])
+  return detail === null || detail.groups !== undefined || (detail.move ?? detail.rollout) !== null
+    ? undefined
+    : cluster.host(detail.summary.hosts[0])
 }
 
 /** Returns the mounts of `./FOLDER` that the services `db` and `web` have. */

@@ -52,6 +52,8 @@ export interface Result extends Finished {
 export interface Change extends Result {
   /** It has ended before any host has done anything. */
   readonly isRefused: boolean
+  /** It may still come about. */
+  readonly isOpen: boolean
 }
 
 export class Play {
@@ -181,7 +183,7 @@ export class Play {
         detail?.summary.wanted === 'running' &&
         detail.summary.version !== null &&
         (project.mustRun || !this.#mayLackData(project))
-    return { ...result, isRefused }
+    return { ...result, isRefused, isOpen }
   }
 
   /** Lets a service find this at a start before the next check. */
@@ -210,8 +212,7 @@ export class Play {
     // What a full disk keeps down must come back when there is room again.
     const excused = this.cluster.hasFullDisk ? this.projects.filter(({ mustRun }) => mustRun) : []
     this.watch.enterSeen(look)
-    if (this.#options.rules.includes('listed')) await audit(this, look, this.auditsThoroughly)
-    this.auditsThoroughly = false
+    if (this.#options.rules.includes('listed')) await audit(this, look)
     this.watch.adopt(look)
     for (const project of excused) project.mustRun = true
     this.#before = new Map([...this.model.stores.values()].map(({ id, possible }) => [id, possible]))

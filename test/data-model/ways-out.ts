@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Project } from './model.ts'
 import { type Violation, violation } from './oracle.ts'
-import type { Effect, Play, Result } from './play.ts'
+import type { Change, Effect, Play, Result } from './play.ts'
 
 const PROGRAMS = '(?:constellation|cp|mv|mkdir|rm|rmdir|umount|docker) '
 const COMMAND = new RegExp(
@@ -12,6 +12,8 @@ const COMMAND = new RegExp(
 )
 /** These ask before they act. */
 const ASKING = /--existing|^projects (takeover|restore) /
+const TRIES_MAX = 8
+const RETRY_MS = 7_000
 const START_MS_MAX = 80_000
 
 /** Returns the commands that a text prints between backticks, as a line, or after a colon. Root needs no `sudo`. */
@@ -41,8 +43,12 @@ export async function followWayOut(
   const command = commandsIn(text).findLast((each) => each.startsWith('constellation ') && wanted.test(each))
   if (command === undefined) return null
   const words = command.slice('constellation '.length)
-  const result = await play.change(project, ASKING.test(words) ? `${words} --yes` : words, effect)
-  if (!result.isDone && !play.cluster.hasFullDisk && project.blocked.size === 0)
+  const run = (): Promise<Change> =>
+    play.change(project, ASKING.test(words) ? `${words} --yes` : words, effect)
+  let result = await run()
+  for (let tries = 1; tries < TRIES_MAX && !result.isDone && result.text.includes('try again'); tries++)
+    result = await sleep(RETRY_MS).then(run)
+  if (!result.isDone && !result.isOpen && !play.cluster.hasFullDisk && project.blocked.size === 0)
     play.report(violation('way-out', 'dead-end', `the advised \`${command}\` fails: ${result.text.trim()}`))
   return result
 }

@@ -19,6 +19,8 @@ export const BY_HAND = {
       const { deployed, file, desk } = project
       if (project.plain !== null || (deployed !== null && JSON.stringify(deployed) !== JSON.stringify(file)))
         return false
+      // Compose takes the names, so what is in the trash would come back beside them.
+      project.trashed = undefined
       await buildImage(play, project, desk)
       const detail = await watch.detail(project)
       const isHolder = project.mustRun && detail?.summary.hosts.includes(desk) === true

@@ -88,7 +88,7 @@ export const FOLDERS = {
       }
       const result = await deploy(play, project, '')
       if (
-        result.isDone ||
+        !result.isRefused ||
         (await followWayOut(play, project, result.text, / deploy /, { spec: project.file }))
       )
         return

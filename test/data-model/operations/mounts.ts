@@ -114,7 +114,7 @@ export const MOUNTS = {
         home,
         `findmnt -rno TARGET -S disk | grep -E '/${project.name}[/-]|-${project.name}-' | xargs -r umount --lazy`,
       )
-      await play.change(project, `projects restart ${project.name}`)
+      await play.command(project, `projects restart ${project.name}`)
     },
   },
   /** `server a standby|plain`: `db` gets a folder of a file server, which must have its file from now on. After a refusal the user runs the printed deploy. */

@@ -168,7 +168,8 @@ export async function deploy(play: Play, project: Project, flags: string): Promi
     play.change(project, `deploy ${folderOf(project)}${first} ${flags}${more}`, { spec: project.file })
   let result = await run('')
   // A busy machine can cause an election, and the deploy may then have been made or not.
-  if (result.text.includes('has no leader')) result = await play.cluster.whole().then(() => run(''))
+  if (result.isRefused && result.text.includes('has no leader'))
+    result = await play.cluster.whole().then(() => run(''))
   // A user who has dropped a mount confirms that the service loses sight of its data.
   const drops = project.deployed?.mounts.some(({ store }) => !stores.includes(model.store(store)))
   if (result.isRefused && drops && result.text.includes('--yes')) result = await run(' --yes')

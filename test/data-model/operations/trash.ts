@@ -59,7 +59,8 @@ export const TRASH = {
             `the trash of ${project.name} does not come back: ${text.trim()}`,
           ),
         )
-      if (isDone && project.plain === null) play.model.setBack(project, project.trashed ?? new Map())
+      const back = [...(project.trashed ?? [])].filter(([id]) => !play.model.store(id).mayBeGone)
+      if (isDone) play.model.setBack(project, new Map(back))
       project.trashed = undefined
     },
   },
