@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { base64, type EtcdServers } from '../../etcd-servers.ts'
+import type { LaterSecrets } from './since-0.8.ts'
 
 /** Bytes in JSON: as text where they are text. */
 export type Content = string | { readonly base64: string }
@@ -27,6 +28,8 @@ export interface Stored {
 export interface Fixture {
   readonly clusterKey: string
   readonly tokens: Readonly<Record<'operator' | 'app' | 'deleted', string>>
+  /** From 0.8.0 on. */
+  readonly later?: LaterSecrets
   /** The `identity.key` of the revoked host n2. */
   readonly revoked: Files
   /** The file of `snapshot save`, with the state of `stages.raft`. */

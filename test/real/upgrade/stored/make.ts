@@ -22,6 +22,7 @@ import {
   toContent,
 } from './fixture.ts'
 import { answerOf, firstHost, NO_PUBLIC_ADDRESS } from './host.ts'
+import { LATER_PATHS, setLogAside, storeLater } from './since-0.8.ts'
 
 const TIMEOUT_MS = 600_000
 const PATHS = [
@@ -66,13 +67,22 @@ if (!isInOwnNamespace()) {
   unpack(commit, source, 'own')
 }
 const hasFeatures = existsSync(join(source, 'agent/features/projects'))
+const hasLogins = existsSync(join(source, 'agent/features/oidc'))
 if (hasFeatures && !isInOwnNamespace()) {
   process.env.TEST_OLD_SOURCE = source
   process.exit(await enterOwnNamespace())
 }
-const program = join(source, 'constellation')
-const socket = join(source, 'http.sock')
-writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${source}/agent/main.ts' "$@"\n`, {
+const machineTmp = tmpdir()
+if (hasLogins) {
+  // From 0.8.0 on, stored texts name folders of the agent. This mount is seen only in this namespace.
+  execFileSync('mount', ['--bind', mkdtempSync(join(source, 'srv-')), '/srv'])
+  process.env.TMPDIR = '/srv'
+}
+const launcher = join(source, 'constellation')
+const program = process.env.TEST_OLD_EXECUTABLE ?? launcher
+const socketOf = (node: string): string => join(source, `${node}.sock`)
+const socket = socketOf('n1')
+writeFileSync(launcher, `#!/bin/sh\nexec '${process.execPath}' '${source}/agent/main.ts' "$@"\n`, {
   mode: 0o700,
 })
 process.env.TEST_EXECUTABLE = program
@@ -89,9 +99,13 @@ t.test(`${commit} stores one of everything`, { timeout: TIMEOUT_MS }, async (t) 
   receivers.answers.set('webhook', (response) => response.writeHead(503).end())
   await cluster.start()
   run(n1, 'settings set dns.node_ttl 7s notify.after 1s providers.traefik.domain example.com')
-  const n2 = await cluster.add('n2', { env: NO_PUBLIC_ADDRESS })
+  const n2 = await cluster.add('n2', {
+    env: { ...NO_PUBLIC_ADDRESS, ...(hasLogins && { CONSTELLATION_HTTP_SOCKET: socketOf('n2') }) },
+  })
   await cluster.start([n2])
+  if (hasLogins) await setLogAside(cluster, n1, n2, socketOf)
   const tokens = await fill(n1)
+  const later = hasLogins ? await storeLater(t, cluster, (line, input) => run(n1, line, input)) : undefined
   if (hasFeatures) {
     await answerOf(n1, '/v1/query', { Name: 'shop', Service: { Service: 'web' }, Token: tokens.app }, 'POST')
     await storeFeatures(cluster.folder, (line, input) => run(n1, line, input))
@@ -111,6 +125,7 @@ t.test(`${commit} stores one of everything`, { timeout: TIMEOUT_MS }, async (t) 
   const fixture: Fixture = {
     clusterKey,
     tokens,
+    later,
     revoked: { 'identity.key': toContent(readFileSync(join(n2.dataDir, 'identity.key'))) },
     archive: toContent(readFileSync(`${cluster.folder}/archive`)),
     stages: {
@@ -120,7 +135,7 @@ t.test(`${commit} stores one of everything`, { timeout: TIMEOUT_MS }, async (t) 
     },
   }
   const decoded = JSON.stringify(fixture, (_, value) => (value?.base64 ? toBytes(value).toString() : value))
-  const traces = [`${tmpdir()}/`, `"${hostname()}`].filter((each) => decoded.includes(each))
+  const traces = [`${machineTmp}/`, `"${hostname()}`].filter((each) => decoded.includes(each))
   if (t.strictSame(traces, [], 'nothing names this machine')) {
     writeFileSync(fixturePath(commit), `${JSON.stringify(fixture, null, 1)}\n`)
   }
@@ -168,7 +183,7 @@ async function stop(n1: AgentProcess): Promise<Stored> {
     const summary = async () => (await n1.json<ProjectDetail>('/api/v1/projects/shop')).summary
     await until(async () => (await summary()).state === 'running', { within: 120_000, why: summary })
   }
-  for (const path of [...PATHS, ...(hasFeatures ? FEATURE_PATHS : [])])
+  for (const path of [...PATHS, ...(hasFeatures ? FEATURE_PATHS : []), ...(hasLogins ? LATER_PATHS : [])])
     answers[path] = await answerOf(n1, path)
   await n1.stop()
   return { at: Date.now(), dataDir: readFiles(n1.dataDir), answers }

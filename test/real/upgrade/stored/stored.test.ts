@@ -19,10 +19,11 @@ import { Operator } from '../../tokens/operator.ts'
 import { PAGE, PASSWORD } from './features.ts'
 import { type Fixture, fixturePath, type Stored, toBytes, writeFiles, writeRevisions } from './fixture.ts'
 import { answerOf, firstHost } from './host.ts'
+import { laterOpens } from './since-0.8.ts'
 
 type Host = Awaited<ReturnType<typeof firstHost>>
 
-const FIXTURES = ['d44af02d', 'd00ce293'].map((commit): [string, Fixture] => [
+const FIXTURES = ['d44af02d', 'd00ce293', '7058a409'].map((commit): [string, Fixture] => [
   commit,
   JSON.parse(readFileSync(fixturePath(commit), 'utf8')),
 ])
@@ -32,7 +33,7 @@ const OUTBOX = '/api/v1/notify'
 /** These answers grow with each start. */
 const RECORDS = ['/api/v1/audit', '/api/v1/timeline']
 /** What an archive of each release holds. */
-const IN_ARCHIVE = /kv\/app|catalog|acl|settings|tls|secrets|certificates|query/
+const IN_ARCHIVE = /kv\/app|catalog|acl|settings|tls|secrets|certificates|query|middlewares|recipients|oidc/
 const timeout = 110_000
 
 const stages = FIXTURES.flatMap(([commit, fixture]) =>
@@ -78,6 +79,7 @@ for (const { commit, fixture, stage, stored } of stages) {
       'no error is logged',
     )
     if (stage === 'raft') await revokedStaysOut(t, host, fixture)
+    if (fixture.later !== undefined) await laterOpens(t, n1, fixture.later)
   })
 }
 
@@ -99,8 +101,14 @@ for (const [commit, fixture] of FIXTURES) {
         t.match(told, new RegExp(`^${part} +${outcome}`, 'm'))
       n1.secret = fixture.tokens.operator
       await authoritySigns(t, host, fixture)
+      const logins = raft.answers['/api/v1/access/logins']?.map(({ accessor }) => accessor) ?? []
       for (const path of Object.keys(raft.answers).filter((each) => IN_ARCHIVE.test(each))) {
-        t.hasStrict(await answerOf(n1, path), without(/index$|^Session$/i, raft.answers[path]), path)
+        // A restore brings back no login.
+        const saved =
+          path === '/v1/acl/tokens'
+            ? raft.answers[path].filter(({ AccessorID }) => !logins.includes(AccessorID))
+            : raft.answers[path]
+        t.hasStrict(await answerOf(n1, path), without(/index$|^Session$/i, saved), path)
       }
       await tokensCount(t, n1, fixture)
       if (PROJECT in raft.answers) await recordsOpen(t, n1, raft)
