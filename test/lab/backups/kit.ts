@@ -132,7 +132,7 @@ async function checkOut(site: ProjectSite): Promise<void> {
   assert.deepEqual(await site.running('notes'), before)
   await typed(site, 'projects checkout blog ./blog --kit kit.txt')
   await typed(site, 'deploy ./blog')
-  assert.match(await typed(site, 'projects blog'), /Standby: +armed: n2/)
+  assert.match(await typed(site, 'projects blog'), /Standby: +manual: n2 has a current copy/)
   await author.verify()
 }
 
