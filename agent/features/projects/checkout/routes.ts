@@ -16,8 +16,6 @@ export function addCheckoutRoutes(routes: Routes, context: ProjectsContext): voi
     method: ['POST'],
     url: '/api/v1/projects/:name/checkout',
     permission: 'project:write',
-    // The host with the user's folder may be lost together with the quorum.
-    rules: 'own-copy',
     exportsKeys: true,
     summary:
       'The Compose files, .env and other deployed files of a project, from the cluster or a backup. It changes nothing.',

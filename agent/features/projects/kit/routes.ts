@@ -21,8 +21,6 @@ export function addKitRoutes(routes: Routes, context: ProjectsContext): void {
     method: 'GET',
     url: KIT_PATH,
     ...ACCESS,
-    // The kit is needed most when the cluster has lost its quorum.
-    rules: 'own-copy',
     exportsKeys: true,
     summary: 'The recovery kit, with the passwords and keys of all backups. Only the unix socket serves it.',
     responses: { 200: { description: 'OK', json: KitAnswer }, 404: 'The cluster has no backups' },
