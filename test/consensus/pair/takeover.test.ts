@@ -37,7 +37,12 @@ async function agree(hosts: Hosts, value: string, ids = 'ab'): Promise<void> {
 
 /** Takes over, sets `k`, and answers the index of that write. */
 async function takeOver(hosts: Hosts, id: string, value: string): Promise<number> {
-  await hosts.host(id).pair.takeOver(false)
+  const { pair } = hosts.host(id)
+  // The last message of a node that has just stopped may still arrive, and rightly counts as a sign of life.
+  await pair.takeOver(false).catch((error) => {
+    if (!/ answers, /.test(error.message)) throw error
+    return pair.takeOver(false)
+  })
   return (await hosts.client(id).propose(set('k', value))).index
 }
 

@@ -69,7 +69,7 @@ async function play(
       servingHosts: () => [{ name: 'shop', hosts: [world.host] }],
     },
     onLeftDns: () => note('left-dns'),
-    tell: (line) => lines.push(line),
+    tell: (line) => void lines.push(line),
     signal: new AbortController().signal,
   }).run()
   while (await Promise.race([running, turn(true)])) clock.advance(100)

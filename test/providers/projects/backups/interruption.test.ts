@@ -20,6 +20,7 @@ async function backUp(changesAt: 'images' | 'snapshot' | 'upload' | 'never') {
     storage: { lookAll: () => reach('upload') },
     node: 'n2',
     wall: () => 0,
+    clusterId: () => 'cluster',
     spoolRoots: { durable: t.testdir() },
     store: {
       secretValue: () => 'p',
