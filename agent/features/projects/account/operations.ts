@@ -2,9 +2,9 @@ import {
   type AccountEntry,
   accountPlaceText,
   type Inventory,
-  PLACE_STATES,
 } from '../../../../providers/projects/data/account/account.ts'
 import { sharersOn } from '../../../../providers/projects/data/account/sharing.ts'
+import { PLACE_STATES } from '../../../../providers/projects/data/account/states.ts'
 import { accountOf, type Evidence } from '../../../../providers/projects/data/account/verdicts.ts'
 import type { Recovered } from '../../../../providers/projects/data/trash/recovery.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'

@@ -11,6 +11,7 @@
 import { createHash } from 'node:crypto'
 import type { DataPlace } from '../../model/project.ts'
 import { placeText } from '../places.ts'
+import type { PLACE_STATES } from './states.ts'
 import type { ContentsSummary, PooledItem } from './summary.ts'
 
 /** A volume, a path, a pool, or one snapshot in a pool. */
@@ -76,17 +77,6 @@ export interface TrashInventory {
   /** Why places cannot go to the trash, and therefore stay, by their ids. */
   readonly obstacles: Readonly<Record<string, string>>
 }
-
-export const PLACE_STATES = [
-  'live',
-  'standby',
-  'replaced',
-  'unsent',
-  'incoming',
-  'unused',
-  'other',
-  'trash',
-] as const
 
 /** A place with its verdict. */
 export interface AccountEntry

@@ -5,14 +5,8 @@ import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../model/pooled.
 import type { Project } from '../../model/project.ts'
 import { isRemoved, recordOn } from '../../model/record.ts'
 import { holds } from '../places.ts'
-import {
-  type AccountEntry,
-  type FoundPlace,
-  type Inventory,
-  PLACE_STATES,
-  type Proof,
-  placeId,
-} from './account.ts'
+import { type AccountEntry, type FoundPlace, type Inventory, type Proof, placeId } from './account.ts'
+import { PLACE_STATES } from './states.ts'
 
 /** All that is known about the data of one record. */
 export interface Evidence {
