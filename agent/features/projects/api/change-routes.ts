@@ -189,7 +189,7 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
     permission: 'project:write',
     summary: 'Remove a project from all hosts. Its data stay.',
     query: query({
-      volumes: 'With the value true: also delete its volumes and folders, for good',
+      volumes: 'With the value true: also put its volumes and folders into the trash',
       places: 'With volumes: delete only the places with these ids, separated by commas',
     }),
     responses: RESPONSES,
