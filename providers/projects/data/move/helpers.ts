@@ -157,6 +157,7 @@ export class MoveHelpers {
       this.#options.sources,
       'providers/projects/data/move/helper',
       'providers/projects/data/tar.ts',
+      'providers/projects/data/sparse-tar.ts',
       'providers/helpers',
     )
     const data = Object.entries({ ...places, ...otherPlaces }).map(([key, place]) =>
