@@ -229,7 +229,7 @@ t.test('standby copies on a real Docker engine', { timeout: 180_000 }, async (t)
   t.equal(await a.sh(`cat ${FILE}`), 'sent\nlater\nlast', 'a switchover loses nothing')
   t.same(b.keeper.report.unsent, [])
 
-  const deploying = { ...world.record, rollout: { from: 1, to: 2 } }
+  const deploying = { ...world.record, rollout: { from: 1, to: 2, strategy: { kind: 'rolling' } } }
   await a.open(deploying, true, 2)
   await a.sh(`echo migrated >${FILE}`)
   await a.open(deploying, true, 2)

@@ -110,14 +110,14 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
   })
 
   t.test(
-    'an image whose VOLUME has moved does not start; a folder within an old one has its data',
+    'neither a moved VOLUME nor a narrower folder starts; a folder within an old one has its data',
     async (t) => {
       const project = await n1.deploy(
         projectOf('image', await shapeOf({ db: { image: 'db:1' }, web: ['./data:/data'] })),
       )
-      const update = async (image: string, volume: string) => ({
+      const update = async (image: string, ...volumes: string[]) => ({
         ...project,
-        versions: [...project.versions, versionOf(await shapeOf({ db: { image }, web: [volume] }), 2)],
+        versions: [...project.versions, versionOf(await shapeOf({ db: { image }, web: volumes }), 2)],
       })
       await t.rejects(
         n1.open(await update('db:2', './data:/data')),
@@ -126,7 +126,12 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
         ),
         safety('no start on a new anonymous volume'),
       )
-      const inner = await n1.open(await update('db:1', './data/web:/data'))
+      await t.rejects(
+        n1.open(await update('db:1', './data/web:/data')),
+        noData(/at "\/data", the service "web" no longer sees the folder "data"/),
+        safety('no start on a part of the data'),
+      )
+      const inner = await n1.open(await update('db:1', './data:/data', './data/web:/web'))
       t.same(inner['folder:data/web'], { path: join(n1.dataDir(), 'image/data/web') })
     },
   )

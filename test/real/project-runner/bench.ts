@@ -32,6 +32,7 @@ import { systemClock } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
 import { until } from '../../until.ts'
 import type { RealEngine } from '../docker/engine.ts'
+import { trashOf } from '../trash/host-trash.ts'
 
 export const IMAGE = 'localhost/bb:1'
 export const NEVER = new AbortController().signal
@@ -336,7 +337,14 @@ export class Bench {
       admission: { require: async () => {} },
       images: { fetch: ({ number }, _logins, _tell, signal) => this.pull(number, signal) },
       data: new LocalData(
-        { node: 'n1', log, dataDir, storage, marks: new DataMarks(storage, dataDir) },
+        {
+          node: 'n1',
+          log,
+          dataDir,
+          storage,
+          marks: new DataMarks(storage, dataDir),
+          trash: trashOf('n1', this.#real),
+        },
         () => ({
           open: (opening) => this.openPool(opening),
           isOutdated: () => false,
