@@ -28,7 +28,7 @@ export async function editsInPool(t: Test, site: PoolSite, { host, standbys, kee
   const begin = async (...file: File): Promise<DataLocations> => {
     const { versions, current } = world.record
     const to = versions.length + 1
-    const rollout = { from: current, to, step: 'updating' }
+    const rollout = { from: current, to, step: 'updating', strategy: { kind: 'rolling' } }
     world.record = {
       ...world.record,
       versions: [...versions, versionOf(await shapeOf(...file), to)],
