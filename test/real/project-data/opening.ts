@@ -115,9 +115,9 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       const project = await n1.deploy(
         projectOf('image', await shapeOf({ db: { image: 'db:1' }, web: ['./data:/data'] })),
       )
-      const update = async (image: string, ...volumes: string[]) => ({
+      const update = async (image: string, volume: string) => ({
         ...project,
-        versions: [...project.versions, versionOf(await shapeOf({ db: { image }, web: volumes }), 2)],
+        versions: [...project.versions, versionOf(await shapeOf({ db: { image }, web: [volume] }), 2)],
       })
       await t.rejects(
         n1.open(await update('db:2', './data:/data')),
@@ -131,7 +131,7 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
         noData(/at "\/data", the service "web" no longer sees the folder "data"/),
         safety('no start on a part of the data'),
       )
-      const inner = await n1.open(await update('db:1', './data:/data', './data/web:/web'))
+      const inner = await n1.open(await update('db:1', './data/web:/web'))
       t.same(inner['folder:data/web'], { path: join(n1.dataDir(), 'image/data/web') })
     },
   )
