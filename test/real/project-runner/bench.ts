@@ -38,7 +38,7 @@ export const IMAGE = 'localhost/bb:1'
 export const NEVER = new AbortController().signal
 /** As on a host, the projects of an engine share these. */
 const SUBNETS = new WeakMap<RealEngine, Subnets>()
-const log = pino({ level: 'silent' })
+const log = pino({ level: process.env.TEST_LOG ?? 'silent' })
 
 /** The runner of one host with one project, a real engine and the real Compose. The test plays the cluster, Traefik and the lease. */
 export class Bench {
@@ -344,6 +344,7 @@ export class Bench {
           storage,
           marks: new DataMarks(storage, dataDir),
           trash: trashOf('n1', this.#real),
+          prepareDataDir: async () => void mkdirSync(dataDir(), { recursive: true }),
         },
         () => ({
           open: (opening) => this.openPool(opening),
