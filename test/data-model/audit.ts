@@ -108,11 +108,9 @@ async function foldersOf(host: Host, { place }: AccountEntry): Promise<string[]>
 /** Follows no links. It reads the image of a pool that is not mounted without mounting it. */
 async function filesBelow(host: Host, folder: string): Promise<{ file: string; path: string }[]> {
   const names = list(onHost(host, folder))
-  if (
-    folder.includes('/.pools/') &&
-    names.includes('image') &&
-    list(onHost(host, `${folder}/btrfs`)).length === 0
-  ) {
+  // The bare mount point is not empty, since it has the dangling link `live`.
+  const isMounted = (): boolean => existsSync(onHost(host, `${folder}/btrfs/snapshots`))
+  if (folder.includes('/.pools/') && names.includes('image') && !isMounted()) {
     const path = `${folder}/image`
     return (await pathsInImage(onHost(host, path))).map((line) => ({ file: posix.basename(line), path }))
   }
