@@ -174,20 +174,23 @@ t.test('a holder that has gone on without its standby learns of it later, also a
   t.notOk([...agents.b.disk.snapshots.values()].includes('sunday'), safety('no copy buries the newer data'))
 })
 
-t.test('a snapshot that the holder has only pruned causes no alarm', async (t) => {
-  for (const isFull of [false, true]) {
-    const { agents, boot, pull, write, friday, kept } = await pair(t)
-    const { pool, disk } = agents.a
-    if (!isFull) await write('saturday')
-    await pool.alone(signal, () =>
-      pool.deleteSnapshots([friday], signal).then(() => pool.lineage.save(signal)),
-    )
-    agents.a = await boot('a', disk)
-    await write('sunday')
-    t.equal(agents.b.disk.snapshots.get(await pull()), 'sunday')
-    t.same([kept(), agents.a.keeper.divergence], [[], null])
-  }
-})
+for (const isFull of [false, true]) {
+  t.test(
+    `a snapshot that the holder has only pruned causes no alarm, with ${isFull ? 'no' : 'a'} later one`,
+    async (t) => {
+      const { agents, boot, pull, write, friday, kept } = await pair(t)
+      const { pool, disk } = agents.a
+      if (!isFull) await write('saturday')
+      await pool.alone(signal, () =>
+        pool.deleteSnapshots([friday], signal).then(() => pool.lineage.save(signal)),
+      )
+      agents.a = await boot('a', disk)
+      await write('sunday')
+      t.equal(agents.b.disk.snapshots.get(await pull()), 'sunday')
+      t.same([kept(), agents.a.keeper.divergence], [[], null])
+    },
+  )
+}
 
 t.test('the standby refuses the offer of a holder of 0.8.0 that builds on an older snapshot', async (t) => {
   const { world, agents, boot, pull, kept } = await pair(t)
