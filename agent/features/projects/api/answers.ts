@@ -20,7 +20,7 @@ import {
 } from './schemas.ts'
 import { DryRun, SnapshotId, StandbyDetail } from './standby-answers.ts'
 
-/* The bodies of requests and answers below /api/v1/projects and /api/v1/secrets. No answer holds a file, a variable or a secret. */
+/* The bodies of requests and answers below /api/v1/projects. No answer holds a file, a variable or a secret. */
 
 export const ProjectSummary = Type.Object({
   name: Type.String(),
@@ -330,33 +330,6 @@ export const ProjectDetail = Type.Object({
 })
 export type ProjectDetail = Static<typeof ProjectDetail>
 
-export const RouteAnswers = Type.Object({
-  routes: Type.Array(
-    Type.Object({
-      url: Type.String(),
-      node: text('The host whose Traefik was asked'),
-      fault: nullable(text('Such as "answers 502"; null if the application or a middleware has answered')),
-      isSilent: Type.Optional(flag('The fault is that nothing has come in time')),
-      serverError: Type.Optional(
-        text('Without a fault: the application answers with an error, such as "answers 500"'),
-      ),
-      closed: Type.Optional(text('Why a middleware, such as its login, lets nobody in')),
-    }),
-    { description: 'Empty if no host has a Traefik on port 80 or 443' },
-  ),
-  addressFault: Type.Optional(text("Why nothing answers at the project's own address")),
-  unserved: Type.Optional(
-    Type.Object(
-      {
-        text: Type.String(),
-        lacksTraefik: Type.Boolean({ description: 'No host has one, so waiting does not help' }),
-      },
-      { description: 'Why no Traefik could be asked for the domains of the project' },
-    ),
-  ),
-})
-export type RouteAnswers = Static<typeof RouteAnswers>
-
 export const BackupRestoreAnswer = Type.Object({
   project: ProjectDetail,
   backup: BackupEntry,
@@ -408,45 +381,3 @@ export const MoveRequest = Type.Object(
   exactly,
 )
 export type MoveRequest = Static<typeof MoveRequest>
-
-export const SecretList = Type.Object({
-  secrets: Type.Array(
-    Type.Object({
-      name: Type.String(),
-      at: Time,
-      by: Type.String(),
-      usedBy: Names,
-      sources: Names,
-      backups: Type.Optional(
-        Type.Array(Type.String(), {
-          description: 'The projects with a backup target that uses it; `_cluster` for the cluster',
-        }),
-      ),
-      isLocked: flag('No cluster key of this node opens its value'),
-    }),
-  ),
-  mayBeStale,
-})
-export type SecretList = Static<typeof SecretList>
-
-export const SecretAnswer = Type.Object({
-  name: Type.String(),
-  isChanged: flag('False if it had this value already, or if POST found that it exists'),
-  rolls: Type.Array(Type.String(), { description: 'The projects that get a new version for it' }),
-})
-export type SecretAnswer = Static<typeof SecretAnswer>
-
-export const RecipientList = Type.Object({
-  recipient: Type.Union([Type.String(), Type.Null()], {
-    description: 'The public age key to encrypt for; null if there is none yet',
-  }),
-  earlier: Type.Array(Type.String(), { description: 'Replaced keys, which still open files' }),
-  locked: Type.Array(Type.String(), { description: 'Keys that no cluster key of this node opens' }),
-  projects: Type.Optional(
-    Type.Array(Type.String(), {
-      description:
-        'On request, and after a replacement or a removal: the projects that have had encrypted files',
-    }),
-  ),
-})
-export type RecipientList = Static<typeof RecipientList>

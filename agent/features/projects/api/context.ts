@@ -19,7 +19,7 @@ import type { ReleaseHosts } from '../release/hosts.ts'
 import type { ProjectObservation } from '../serving/observation.ts'
 import type { ProjectsOptions } from '../settings.ts'
 import type { ClusterPools } from '../wiring/pools.ts'
-import type { RouteAnswers } from './answers.ts'
+import type { RouteAnswers } from './route-answers.ts'
 
 /** What stands behind the routes of projects. */
 export interface ProjectsContext

@@ -17,12 +17,13 @@ import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import type { FromSource } from '../deploy/from-source.ts'
 import { commit, isCurrent, refresh } from '../deploy/records.ts'
-import { ProjectDetail, ProjectList, RouteAnswers } from './answers.ts'
+import { ProjectDetail, ProjectList } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
 import { DeployAnswer, DeployRefusal } from './deploy/answers.ts'
 import { DeployRequest } from './deploy/request.ts'
 import { answering, MisspeltProject, refusalText, SEE_PROJECTS } from './requests.ts'
 import { onProject, readable, rightOn, shownTo } from './rights.ts'
+import { RouteAnswers } from './route-answers.ts'
 
 const detailModule = onFirstUse<typeof import('./whole-project.ts')>(import.meta, './whole-project.ts')
 

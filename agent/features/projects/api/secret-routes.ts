@@ -16,9 +16,9 @@ import { query } from '../../../http/base/schemas.ts'
 import type { Routes } from '../../../http/route-table.ts'
 import { commit, isCurrent, type ProjectRecords, type WriteDecision } from '../deploy/records.ts'
 import { isLocked, keyRefusal, roomRefusal } from '../deploy/sealed.ts'
-import { RecipientList, SecretAnswer, SecretList } from './answers.ts'
 import type { ProjectsContext } from './context.ts'
 import { answering, refuseIf } from './requests.ts'
+import { RecipientList, SecretAnswer, SecretList } from './secrets/answers.ts'
 
 type SecretRecords = ProjectRecords & Pick<ProjectsContext, 'sourcesUsing'>
 

@@ -2,7 +2,7 @@ import { isGatewayError } from '../../../../providers/traefik/local-request.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import type { Host } from '../../../contract/host.ts'
 import { ANSWER_MS, type Asking, repliesTo } from '../route-check/replies.ts'
-import type { RouteAnswers } from './answers.ts'
+import type { RouteAnswers } from './route-answers.ts'
 import { routerUrls, urlsOf } from './urls.ts'
 
 type Visit = RouteAnswers['routes'][number]

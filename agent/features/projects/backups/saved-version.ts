@@ -81,13 +81,7 @@ export function importSettings(
   const name = own ? randomUUID() : bundle
   return {
     fields: {
-      ...(declared && {
-        declared: {
-          bundle: name,
-          where: declared.where,
-          ...(declared.keepsUnanswered && { keepsUnanswered: true as const }),
-        },
-      }),
+      ...(declared && { declared: { ...declared, bundle: name } }),
       ...(autoUpdate !== undefined && { autoUpdate: { window: autoUpdate, skipped: [] } }),
     },
     operations: own ? [store.storingBundle(name, own)] : [],

@@ -1,7 +1,7 @@
 import type { RunContext } from '../../../schedules/task-runner.ts'
 import { forwardingOf } from '../../model/ports/wishes.ts'
 import type { Project } from '../../model/project.ts'
-import { declaredBundleOf } from '../../model/record.ts'
+import { declaredBundleOf, without } from '../../model/record.ts'
 import type { Version } from '../../model/version.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { BackupHost } from '../backup-host.ts'
@@ -34,11 +34,7 @@ export async function spoolManifest(
     ...forwardingOf(record),
     ...(policy && { policy: savedPolicyOf(store, policy) }),
     ...(main.declared && {
-      declared: {
-        where: main.declared.where,
-        ...(main.declared.keepsUnanswered && { keepsUnanswered: true as const }),
-        ...(declared && { bundle: declared }),
-      },
+      declared: { ...without(main.declared, 'bundle'), ...(declared && { bundle: declared }) },
     }),
     ...(main.autoUpdate && { autoUpdate: main.autoUpdate.window }),
     ...(main.guards && { guards: main.guards }),

@@ -1,7 +1,8 @@
 import { pause } from '../../../../../runtime/wait.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
-import type { ProjectDetail, RouteAnswers } from '../../api/answers.ts'
+import type { ProjectDetail } from '../../api/answers.ts'
+import type { RouteAnswers } from '../../api/route-answers.ts'
 import { pathOf } from '../calls.ts'
 import type { ChangeVerdict } from './goals.ts'
 

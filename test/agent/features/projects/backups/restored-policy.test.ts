@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import { requestOf, WEB } from '../api/server.ts'
+import { requestOf, WEB, withKey } from '../api/server.ts'
 import { clusterWithTargets } from './cluster-with-targets.ts'
 
 const [by, from] = ['ann', { address: 'n3', password: 'right' }]
@@ -58,3 +58,25 @@ t.test('other targets come back if the cluster can open them, and the preview na
     ['n3 right', 'n2 right', `${S3} right`],
   )
 })
+
+t.test(
+  'route_rollback comes back with a project, also if a later deploy has changed only that line',
+  async (t) => {
+    for (const [lines, expected] of [
+      [['route_rollback: false'], true],
+      [['', 'route_rollback: false'], true],
+      [['route_rollback: false', ''], undefined],
+    ] as const) {
+      const lost = await lostCluster(t)
+      for (const line of lines) await lost.run(requestOf(withKey(WEB, line)))
+      await lost.backUp()
+      const { restore, record, store } = await clusterWithTargets(t, lost.repositories)
+      await restore('shop', { by, from }, {})
+      const { keepsUnanswered, bundle } = record().declared
+      t.same(
+        [keepsUnanswered, store.bundle(bundle)],
+        [expected, lost.store.bundle(lost.record().declared.bundle)],
+      )
+    }
+  },
+)

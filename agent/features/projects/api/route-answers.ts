@@ -1,0 +1,31 @@
+import { type Static, Type } from 'typebox'
+import { nullable } from '../../../http/base/schemas.ts'
+import { flag, text } from './schemas.ts'
+
+/** What the URLs of a project answer at this moment. */
+export const RouteAnswers = Type.Object({
+  routes: Type.Array(
+    Type.Object({
+      url: Type.String(),
+      node: text('The host whose Traefik was asked'),
+      fault: nullable(text('Such as "answers 502"; null if the application or a middleware has answered')),
+      isSilent: Type.Optional(flag('The fault is that nothing has come in time')),
+      serverError: Type.Optional(
+        text('Without a fault: the application answers with an error, such as "answers 500"'),
+      ),
+      closed: Type.Optional(text('Why a middleware, such as its login, lets nobody in')),
+    }),
+    { description: 'Empty if no host has a Traefik on port 80 or 443' },
+  ),
+  addressFault: Type.Optional(text("Why nothing answers at the project's own address")),
+  unserved: Type.Optional(
+    Type.Object(
+      {
+        text: Type.String(),
+        lacksTraefik: Type.Boolean({ description: 'No host has one, so waiting does not help' }),
+      },
+      { description: 'Why no Traefik could be asked for the domains of the project' },
+    ),
+  ),
+})
+export type RouteAnswers = Static<typeof RouteAnswers>
