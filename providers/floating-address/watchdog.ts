@@ -2,6 +2,7 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
 import { systemClock } from '../../runtime/clock.ts'
 import { within } from '../../runtime/wait.ts'
+import { resetCommands } from './connections.ts'
 import { ipEnvironment } from './ip.ts'
 
 /** The watchdog removes the address this long after its last reset. */
@@ -18,13 +19,16 @@ const RESETS = { always: { mark: '\n', confirmMs: 400 }, ifPrompt: { mark: '.', 
  * long it has waited. So the wait has three parts: if the agent ends in the first, all of the other two is still left.
  * The third part waits for the end of a line, so a dot neither ends nor prolongs it.
  * systemd sends SIGTERM to all processes of a unit, while the agent still serves visitors.
+ * Connections are reset only `at-once`: in the other cases no time is left, or an agent may still prolong the address.
  */
 const SCRIPT = `trap '' TERM PIPE
 while :; do
   read -n 1 -t "$2"
   case $? in
     0) ;;
-    1) [ "$6" = at-once ] || sleep "$3"; break ;;
+    1) if [ "$6" != at-once ]; then sleep "$3"
+       elif [ "$(ip -4 address show to "$1/32" dynamic)" ]; then { ${resetCommands('"$1"').join('; ')}; } >/dev/null
+       fi; break ;;
     *) read -n 1 -t "$4" || { REPLY=; read -t "$5" _; } || break ;;
   esac
   if [ "$REPLY" ]; then printf .; else echo; fi

@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { type AddressInfo, connect, createServer } from 'node:net'
@@ -17,8 +18,31 @@ export function isThere(address = ADDRESS): boolean {
   return readFileSync('/proc/self/net/fib_trie', 'utf8').includes(`-- ${address}\n`)
 }
 
+/**
+ * Starts a process whose clients connect from `from` to `address` every millisecond, and never get an answer. Resolves when the first
+ * is connected, with a function that counts those who still wait.
+ */
+export async function startWaitingClients(
+  t: Test,
+  address: string,
+  from: string,
+): Promise<() => Promise<number>> {
+  const script = `const net = require('node:net')
+    const server = net.createServer((socket) => socket.on('error', () => {})).listen(0, '0.0.0.0', () => {
+      const target = { host: '${address}', port: server.address().port, localAddress: '${from}' }
+      let count = 0
+      setInterval(() => count++ < 5000 && net.connect(target).on('error', () => {}), 1)
+    }).once('connection', () => console.log(server.address().port))`
+  const clients = spawn(process.execPath, ['-e', script], { env: {}, timeout: 60_000 })
+  t.teardown(() => clients.kill('SIGKILL'))
+  const port = Number(String(await once(clients.stdout, 'data')))
+  return async () =>
+    (await run(`ss -Htn state established dst ${address}:${port}`)).match(/^./gm)?.length ?? 0
+}
+
 /** `KernelAddress` on a link in the network namespace of this process. */
 export async function kernelTests(t: Test): Promise<void> {
+  await run('ip link set lo up')
   await run('ip link add k0 up type veth peer name k1')
   await run('ip link set k1 up')
   await run('ip address add 10.66.0.1/24 dev k0')
@@ -87,6 +111,15 @@ export async function kernelTests(t: Test): Promise<void> {
       await host.remove()
     },
   )
+
+  await t.test('a client that connects while the address leaves is not left waiting either', async (t) => {
+    await until(() => host.put(() => 60_000))
+    const waiting = await startWaitingClients(t, ADDRESS, '10.66.0.1')
+    t.not(await waiting(), 0)
+    await host.remove()
+    await until(async () => (await waiting()) === 0, { within: 5000, why: 'no client waits' })
+    t.notMatch(await run('ip address show dev k0'), ADDRESS)
+  })
 
   await t.test('what cannot float is refused, and an address of the host is left alone', async (t) => {
     const own = hostAddress('10.66.0.1')

@@ -3,12 +3,29 @@ import { once } from 'node:events'
 import type { Test } from 'tap'
 import { PROMPT_RESET_MS, WATCHDOG_MS, Watchdog } from '../../../providers/floating-address/watchdog.ts'
 import { until } from '../../until.ts'
-import { isThere } from './kernel.ts'
+import { isThere, startWaitingClients } from './kernel.ts'
 import { run } from './scene.ts'
 
 const ADDRESS = '10.68.0.250'
 const OWN = '10.68.0.1'
 const MODULE = import.meta.resolve('../../../providers/floating-address/watchdog.ts')
+
+const isRemoved = async (): Promise<boolean> => !(await run('ip address show dev w0')).includes(ADDRESS)
+
+/** Starts a process that resets a watchdog once, in a process group of its own. Returns its pid. */
+async function startAgent(t: Test, endsWithAgent: boolean): Promise<number> {
+  const script = `const { Watchdog } = await import(${JSON.stringify(MODULE)})
+        const watchdog = new Watchdog(${JSON.stringify({ address: ADDRESS, endsWithAgent })})
+        while (!(await watchdog.reset()));
+        console.log()`
+  const agent = spawn(process.execPath, ['--input-type=module', '-e', script], {
+    detached: true,
+    timeout: 60_000,
+  })
+  t.teardown(() => agent.kill('SIGKILL'))
+  await once(agent.stdout, 'data')
+  return Number(agent.pid)
+}
 
 /** `Watchdog` with an address that the kernel would keep for ten minutes. */
 export async function watchdogTests(t: Test): Promise<void> {
@@ -24,24 +41,23 @@ export async function watchdogTests(t: Test): Promise<void> {
     ['SIGKILL', true, 0, 1000],
   ] as const) {
     await t.test(`${signal} to the agent's group: it removes the address within ${mostMs} ms`, async (t) => {
-      const script = `const { Watchdog } = await import(${JSON.stringify(MODULE)})
-        const watchdog = new Watchdog(${JSON.stringify({ address: ADDRESS, endsWithAgent })})
-        while (!(await watchdog.reset()));
-        console.log()`
-      const agent = spawn(process.execPath, ['--input-type=module', '-e', script], {
-        detached: true,
-        timeout: 60_000,
-      })
-      t.teardown(() => agent.kill('SIGKILL'))
-      await once(agent.stdout, 'data')
+      const agent = await startAgent(t, endsWithAgent)
       const since = performance.now()
-      process.kill(-Number(agent.pid), signal)
-      await until(() => !isThere(ADDRESS))
+      process.kill(-agent, signal)
+      await until(isRemoved)
       const ms = Math.round(performance.now() - since)
       t.ok(ms >= leastMs && ms <= mostMs, `${ms} ms`)
       t.ok(isThere(OWN), 'an address from DHCP stays')
     })
   }
+
+  await t.test('after a crash of the agent, no client is left waiting', async (t) => {
+    const waiting = await startWaitingClients(t, ADDRESS, OWN)
+    process.kill(-(await startAgent(t, true)), 'SIGKILL')
+    await until(isRemoved)
+    await until(async () => (await waiting()) === 0, { within: 5000, why: 'no client waits' })
+    t.ok(isThere(OWN))
+  })
 
   await t.test('a reset that must be prompt counts only if it is', async (t) => {
     const watchdog = new Watchdog({ address: ADDRESS, endsWithAgent: true })
