@@ -7,9 +7,10 @@ import { until } from '../../until.ts'
 import { startTraefik, visit, whileVisiting } from '../certificates/http-01/traefik.ts'
 import { Cluster } from '../cluster.ts'
 import { RealEngine } from '../docker/engine.ts'
+import { followSource, updateImages } from './unattended.ts'
 import { crashAfterLogin, rollBackGuard } from './ways-back.ts'
 
-t.setTimeout(480_000)
+t.setTimeout(900_000)
 const PATIENT = { within: 30_000 }
 const BASE = { image: 'localhost/bb:1', stop_signal: 'SIGKILL' }
 /** The password of each login is the name of its project. */
@@ -37,7 +38,7 @@ const routers = (name: string, middlewares: string): readonly string[] => [
 const ask = (url: string, password = 'wrong'): Promise<string> =>
   visit(`http://${url}`, { auth: `ann:${password}` })
 
-await t.test('an agent with Docker and Traefik', { timeout: 470_000 }, async (t) => {
+await t.test('an agent with Docker and Traefik', { timeout: 890_000 }, async (t) => {
   const engine = new RealEngine('docker')
   t.teardown(() => engine.close())
   const cluster = await Cluster.create(t)
@@ -63,9 +64,10 @@ await t.test('an agent with Docker and Traefik', { timeout: 470_000 }, async (t)
   await runsProjects()
   const traefik = await startTraefik(t, `http://127.0.0.1:${n1.ports.http}/api/v1/traefik?wait=4s`, {
     flags: ['--providers.http.headers.X-Constellation-Providers=http'],
+    timeoutMs: 890_000,
   })
   const cli = async (line: string): Promise<string> => {
-    const env = { CONSTELLATION_HTTP_ADDR: `unix://${n1.dataDir}.sock` }
+    const env = { CONSTELLATION_HTTP_ADDR: `unix://${n1.dataDir}.sock`, DOCKER_CONFIG: engine.folder }
     const { out, err } = await runInProcess(line.trim().split(' '), { env })
     return out + err
   }
@@ -101,6 +103,8 @@ await t.test('an agent with Docker and Traefik', { timeout: 470_000 }, async (t)
   }
   await crashAfterLogin(t, site)
   await rollBackGuard(t, site)
+  await followSource(t, site, engine)
+  await updateImages(t, site, engine)
 
   const web = siteOf('shop', [
     ...routers('shop', 'auth'),

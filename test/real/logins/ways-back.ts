@@ -13,22 +13,27 @@ export interface LoginSite {
 }
 
 const OFFICE = { ipAllowList: { sourceRange: ['192.0.2.0/24'] } }
-const statusOf = async (url: string, port = 80): Promise<string> =>
+
+/** Returns the status that a visitor without a password gets, or the beginning of an error's code. */
+export const statusOf = async (url: string, port = 80): Promise<string> =>
   (await visit(`http://${url}`, { port })).slice(0, 3)
+
+/** Returns the command of a container that serves this page, and exits as soon as somebody has called /cgi-bin/crash. */
+export function crashingCommand(page: string): readonly string[] {
+  const script = `mkdir -p /www/cgi-bin; printf '#!/bin/sh\\ntouch /crash\\necho' >/www/cgi-bin/crash; chmod +x /www/cgi-bin/crash`
+  return [
+    'sh',
+    '-c',
+    `rm -f /crash; ${script}; printf ${page} >/www/index.html; httpd -h /www; until [ -e /crash ]; do sleep 0.2; done; exit 3`,
+  ]
+}
 
 /** The cluster goes back to the version before a login, because the new one crashes on probation. */
 export async function crashAfterLogin(
   t: Test,
   { cli, deploy, written, siteOf, answers }: LoginSite,
 ): Promise<void> {
-  // The container exits as soon as somebody has called /cgi-bin/crash.
-  const script = `mkdir -p /www/cgi-bin; printf '#!/bin/sh\\ntouch /crash\\necho' >/www/cgi-bin/crash; chmod +x /www/cgi-bin/crash`
-  const command = [
-    'sh',
-    '-c',
-    `rm -f /crash; ${script}; printf crash >/www/index.html; httpd -h /www; until [ -e /crash ]; do sleep 0.2; done; exit 3`,
-  ]
-  const services = { web: { ...siteOf(''), command, ports: ['8082:80'] } }
+  const services = { web: { ...siteOf(''), command: crashingCommand('crash'), ports: ['8082:80'] } }
   const password = { basicAuth: { users: ['ann:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g='] } }
   await cli(`traefik middlewares set ${written('pw', { pw: password })}`)
   t.match(await deploy('crash', services, '--domain crash.test --no-unpublish'), /^Done/m)

@@ -1,0 +1,212 @@
+/* Versions that the cluster deploys by itself: the revisions of a followed source, and newer images. Nobody is there to confirm a loss. */
+
+import { execFile } from 'node:child_process'
+import { hash } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import type { Test } from 'tap'
+import type { ProjectDetail } from '../../../agent/features/projects/api/answers.ts'
+import { safety } from '../../safety.ts'
+import { until } from '../../until.ts'
+import { visit, whileVisiting } from '../certificates/http-01/traefik.ts'
+import type { RealEngine } from '../docker/engine.ts'
+import { Repository, serveGitOverHttp } from '../files/git-server.ts'
+import { LOGIN, REGISTRY, Registry } from '../project-images/registry.ts'
+import { crashingCommand, type LoginSite, statusOf } from './ways-back.ts'
+
+const PASSWORD = 'sesame'
+const USER = `ann:{SHA}${hash('sha1', PASSWORD, 'base64')}`
+const WIKI_PORT = 8083
+const FEED_PORT = 8084
+
+/** `news` has its login in labels, and `wiki` in its settings. Each commit changes both. */
+export async function followSource(t: Test, site: LoginSite, { folder }: RealEngine): Promise<void> {
+  const { cli, siteOf, answers } = site
+  const server = await serveGitOverHttp(join(folder, 'git'))
+  t.teardown(() => server.stop())
+  const origin = new Repository(join(folder, 'git/infra.git'), '--bare')
+  const work = new Repository(join(folder, 'work'))
+  const push = (page: string, news: readonly string[], wiki: object): string => {
+    const command = crashingCommand(page)
+    const commit = work.commit({
+      'news/compose.yaml': JSON.stringify({ services: { web: { ...siteOf('', news), command } } }),
+      'wiki/compose.yaml': JSON.stringify({
+        services: { web: { ...siteOf(''), command, ports: [`${WIKI_PORT}:80`] } },
+        'x-constellation': { deploy: { domains: 'pages.test', ...wiki } },
+      }),
+    })
+    work.git('push', '--quiet', origin.folder, 'main')
+    return commit.slice(0, 7)
+  }
+  const pushOpen = () => push('open', routerOf('news'), {})
+  const pushGuarded = (page: string) =>
+    push(page, [...routerOf('news'), ...loginOf('news')], { middlewares: 'readers', unpublish: true })
+  const stand = async (commit: string, news: string, wiki = news): Promise<void> => {
+    for (const [name, state] of Object.entries({ news, wiki }))
+      await untilProject(
+        site,
+        name,
+        ({ follows }) => follows?.state === state && follows.text.includes(commit),
+      )
+  }
+  /** The version that runs has no guards. A login of its own labels is undefined then, and one of the cluster is not. */
+  const areKept = async (): Promise<void> => {
+    await answers('pages.test/', PASSWORD, '200 open')
+    await answers('news.test/', PASSWORD, '503')
+  }
+  const areRefused = async (commit: string): Promise<void> => {
+    await stand(commit, 'refused')
+    t.match(await cli('projects news'), /news.test loses the middleware "news-login"/)
+    t.match(await cli('projects wiki'), /pages.test loses the middleware "readers"/)
+  }
+
+  await setLogin(site, 'readers')
+  const first = pushOpen()
+  await cli(`files add infra ${server.url('infra.git')} --every 1s`)
+  for (const name of ['news', 'wiki']) t.match(await cli(`deploy --from infra ${name}`), /^Done/m)
+  await stand(first, 'current')
+  const visitors = {
+    news: () => statusOf('news.test/'),
+    wiki: () => statusOf('pages.test/'),
+    port: () => statusOf('host/', WIKI_PORT),
+  }
+  t.same(await Promise.all(Object.values(visitors).map((ask) => ask())), ['200', '200', '200'])
+
+  const crashing = pushGuarded('crashing')
+  await stand(crashing, 'current')
+  await answers('news.test/', PASSWORD, '200 crashing')
+  await answers('pages.test/', PASSWORD, '200 crashing')
+  const { results, visits } = await whileVisiting(visitors, async () => {
+    for (const name of ['news', 'pages'])
+      await visit(`http://${name}.test/cgi-bin/crash`, { auth: `ann:${PASSWORD}` })
+    await stand(crashing, 'failed')
+    await areKept()
+    t.match(await cli('doctor'), /route-closed/)
+
+    t.comment('the failed commit is reverted, so the files are those of the version that runs')
+    await areRefused(pushOpen())
+    await areKept()
+
+    await stand(pushGuarded('mended'), 'current')
+    await answers('news.test/', PASSWORD, '200 mended')
+    for (const name of ['news', 'wiki']) await cli(`projects rollback ${name} 1 --yes`)
+    await areKept()
+
+    t.comment('the source itself goes back')
+    await cli('files rollback infra')
+    await areRefused('')
+    await areKept()
+
+    t.comment('one commit removes all labels, and the next brings the route back without its login')
+    await stand(push('unrouted', [], { middlewares: 'readers' }), 'current', 'refused')
+    t.match(await cli('projects wiki'), /is published again/)
+    await areRefused(pushOpen())
+  })
+  t.notMatch(
+    JSON.stringify(results),
+    /200/,
+    safety(`none of ${visits} requests gets in without the password`),
+  )
+
+  for (const name of ['news', 'wiki']) t.match(await cli(`deploy --from infra ${name} --yes`), /^Done/m)
+  await answers('news.test/', 'wrong', '200 open')
+  await answers('pages.test/', 'wrong', '200 open')
+  t.equal(await visitors.port(), '200')
+  for (const name of ['news', 'wiki']) await cli(`projects remove ${name} --yes`)
+  await cli('files remove infra --yes')
+}
+
+/** An automatic update fails and goes back. After a rollback, the next ones are made from files that never had the guards. */
+export async function updateImages(t: Test, site: LoginSite, engine: RealEngine): Promise<void> {
+  const { cli, deploy, siteOf, answers } = site
+  const image = `${REGISTRY}/feed`
+  const publish = await openRegistry(t, engine, image)
+  const script =
+    'case $$RELEASE in bad*) exit 3;; esac; printf $$RELEASE >/www/index.html; exec httpd -f -h /www'
+  const app = { image, command: ['sh', '-c', script] }
+  const servicesOf = (labels: readonly string[]) => ({
+    web: { ...siteOf('', labels), ...app },
+    api: { ...siteOf(''), ...app, ports: [`${FEED_PORT}:80`] },
+  })
+  const update = async (release: string, version: number, result: string): Promise<void> => {
+    await publish(release)
+    t.match(await cli('projects outdated feed --check'), /newer image/)
+    await untilProject(
+      site,
+      'feed',
+      ({ outcomes }) => outcomes.find(({ of }) => of === version)?.result === result,
+    )
+  }
+
+  await setLogin(site, 'subscribers')
+  await publish('first')
+  const settings = '--domain api.test=api:80 --no-unpublish --auto-update 00:00-24:00'
+  t.match(await deploy('feed', servicesOf(routerOf('feed')), settings), /^Done/m)
+  const visitors = {
+    labels: () => statusOf('feed.test/'),
+    domain: () => statusOf('api.test/'),
+    port: () => statusOf('host/', FEED_PORT),
+  }
+  t.same(await Promise.all(Object.values(visitors).map((ask) => ask())), ['200', '200', '200'])
+  const guarded = servicesOf([...routerOf('feed'), ...loginOf('feed')])
+  t.match(await deploy('feed', guarded, '--middleware subscribers --unpublish'), /^Done/m)
+  const { results, visits } = await whileVisiting(visitors, async () => {
+    await update('bad', 3, 'failed')
+    await answers('feed.test/', PASSWORD, '200 first')
+    await answers('api.test/', PASSWORD, '200 first')
+
+    t.match(
+      await cli('projects rollback feed 1 --yes'),
+      /is closed: feed.test keeps the middleware "feed-login"/,
+    )
+    await update('good', 5, 'done')
+    await answers('api.test/', PASSWORD, '200 good')
+    await answers('feed.test/', PASSWORD, '503')
+
+    await update('bad-again', 6, 'failed')
+    await answers('api.test/', PASSWORD, '200 good')
+    await answers('feed.test/', PASSWORD, '503')
+  })
+  t.notMatch(
+    JSON.stringify(results),
+    /200/,
+    safety(`none of ${visits} requests gets in without the password`),
+  )
+  await cli('projects remove feed --yes')
+}
+
+function routerOf(name: string): readonly string[] {
+  return [`routers.${name}.rule=Host(\`${name}.test\`)`]
+}
+
+function loginOf(name: string): readonly string[] {
+  return [`routers.${name}.middlewares=${name}-login`, `middlewares.${name}-login.basicauth.users=${USER}`]
+}
+
+function setLogin({ cli, written }: LoginSite, name: string): Promise<string> {
+  return cli(`traefik middlewares set ${written(name, { [name]: { basicAuth: { users: [USER] } } })}`)
+}
+
+function untilProject({ cli }: LoginSite, name: string, isThere: (detail: ProjectDetail) => unknown) {
+  return until(async () => Boolean(isThere(JSON.parse(await cli(`projects ${name} --json`)))), {
+    within: 90_000,
+    why: () => [cli(`projects ${name}`), cli(`projects history ${name}`)],
+  })
+}
+
+/** Starts a registry, and returns the function that moves the tag of `image` to a new release. The engine keeps no copy of it. */
+async function openRegistry(t: Test, { folder, socket }: RealEngine, image: string) {
+  const registry = new Registry(join(folder, 'registry'))
+  t.teardown(() => registry.stop())
+  await registry.start()
+  const auth = btoa(`${LOGIN.username}:${LOGIN.password}`)
+  writeFileSync(join(folder, 'config.json'), JSON.stringify({ auths: { [REGISTRY]: { auth } } }))
+  const docker = (...words: string[]) =>
+    promisify(execFile)('docker', ['--config', folder, '--host', `unix://${socket}`, ...words])
+  return async (release: string): Promise<void> => {
+    await docker('import', '--change', `ENV RELEASE=${release}`, join(folder, 'image.tar'), image)
+    await docker('push', image)
+    await docker('rmi', image)
+  }
+}
