@@ -12,6 +12,8 @@ import { deployOf, HOSTS, inside, SLEEPER, storeDeclared, storeProjects } from '
 type Homes = Readonly<Record<string, string>>
 
 const TIMEOUT_MS = 600_000
+/** `declared` has a domain, and these hosts have no Traefik. */
+const RUNS_UNSERVED = /^down: nothing serves shop\.example\.com.*; its containers run$/
 
 /** Lets a commit move, restore and pool projects, upgrades both agents in place, and goes on with those projects. */
 export function upgradeProjectsOf(commit: string): void {
@@ -29,7 +31,8 @@ export async function upgradeAndGoOn(t: Test, site: OldSite, hasNames: boolean):
   const homes: Homes = { ...HOSTS, ...(hasNames && { declared: 'n1' }) }
   const names = Object.keys(homes)
   const states = () => Promise.all(names.map((name) => stateOf(site, name, homes[name])))
-  const detail = (name: string) => site.cluster.agent('n1').json<ProjectDetail>(`/api/v1/projects/${name}`)
+  const summaryOf = async (name: string) =>
+    (await site.cluster.agent('n1').json<ProjectDetail>(`/api/v1/projects/${name}`)).summary
 
   const before = await states()
   for (const { data } of before) t.equal(data.lines, 'before\nafter\nbefore\nafter')
@@ -38,11 +41,11 @@ export async function upgradeAndGoOn(t: Test, site: OldSite, hasNames: boolean):
   await site.upgrade()
   // The reports of the old agents may still say that the copies run. Those of a new project show that both runners are at work.
   await site.run(`${deployOf(site, 'new', { app: SLEEPER })} --on ${NODES}`)
-  for (const name of names)
-    await until(async () => (await detail(name)).summary.state === 'running', {
-      ...PATIENCE,
-      why: () => detail(name),
-    })
+  for (const name of names) {
+    const look = () => summaryOf(name).then(({ state, text }) => `${state}: ${text}`)
+    const expected = name === 'declared' ? RUNS_UNSERVED : /^running: /
+    await until(async () => expected.test(await look()), { ...PATIENCE, why: look })
+  }
   t.strictSame(await states(), before, safety('the same processes run on the same places'))
   if (hasNames) {
     const now = await placesOf(site, names)
@@ -52,9 +55,9 @@ export async function upgradeAndGoOn(t: Test, site: OldSite, hasNames: boolean):
       'all places are listed under their old ids',
     )
     t.equal(await site.run('projects export declared'), exported, 'the settings of the file are in force')
-    t.match(
-      await site.run(`deploy ${site.cluster.folder}/declared`),
-      /nothing/i,
+    await t.rejects(
+      site.run(`deploy ${site.cluster.folder}/declared`),
+      /Nothing has changed since the last deploy.*Not done: .*nothing serves shop\.example\.com/s,
       'the same files change nothing',
     )
   }
