@@ -20,6 +20,7 @@ import type { Copies } from '../../providers/sources/copies.ts'
 import type { SourceRecords } from '../../providers/sources/records.ts'
 import type { TargetReport } from '../../providers/sources/source.ts'
 import type { CertificateState } from '../../providers/traefik/instance/domain-routers.ts'
+import type { GuardLabels } from '../../providers/traefik/logins/guard-definition.ts'
 import type { KeptGuards } from '../../providers/traefik/logins/kept-guards.ts'
 import type { Poll, PollLog } from '../../providers/traefik/polls/polls.ts'
 import type { TargetRules } from '../../providers/traefik/targets/allowed.ts'
@@ -157,6 +158,8 @@ interface ProjectViews {
   guardsInFiles?: () => readonly string[]
   /** The routes that must stay guarded, by project. It is the same map until one changes. */
   keptGuards?: () => ReadonlyMap<string, KeptGuards>
+  /** The labels of the definitions in `keptGuards`. `onChange` reports that more were read, and returns the function that ends the listening. */
+  guardLabels?: { current(): GuardLabels; onChange(listener: () => void): () => void }
   /** The newer images that people have not been told about. */
   news?: NewsSource
   /** Which ports the projects forward, and where they run. */

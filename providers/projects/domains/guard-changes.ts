@@ -1,8 +1,10 @@
 /* What a deploy makes of the guards of a project. Nothing else takes a guard away. */
 
+import { type GuardDefinition, guardNameOf } from '../../traefik/logins/guard-definition.ts'
 import type { GuardedRoute } from '../../traefik/logins/guarded-route.ts'
 import { includes } from '../../traefik/logins/route-matching.ts'
 import { ownName } from '../../traefik/syntax/references.ts'
+import { definitionIn, isSame, overridingDefinitions, withDefinitions } from '../model/guard-definitions.ts'
 import { NO_GUARDS, routeKey, withGuardsOf } from '../model/guards.ts'
 import type { ClosedPort, ProjectGuards } from '../model/routing.ts'
 import { portText } from '../model/routing.ts'
@@ -15,7 +17,11 @@ import type { FileRouter } from '../spec/routes/routers.ts'
 export interface GuardedDeploy {
   /** Of the whole project, with its `guardedRoutes`. */
   readonly shape: ProjectShape
+  /** The shape of the version that runs. */
+  readonly running: ProjectShape | undefined
   readonly routers: readonly FileRouter[]
+  /** The keys of all middlewares that the files define; null while the cluster cannot keep definitions. */
+  readonly defined: ReadonlySet<string> | null
   /** The ports that the files publish to other hosts as `SERVICE:PORT`, including those for which Docker chooses the host's port. */
   readonly published: readonly string[]
   /** The list of `--middleware`, which is empty for `--no-middleware`. A typed flag is its own confirmation. */
@@ -23,10 +29,11 @@ export interface GuardedDeploy {
   readonly isRepublishing: boolean
 }
 
-/** A route that a deploy opens, or a port. */
+/** A route that a deploy opens, a port, or a guard that gets its earlier definition back. */
 export type GuardLoss =
   | { readonly route: GuardedRoute; readonly middlewares: readonly string[]; readonly router: FileRouter }
   | { readonly port: ClosedPort }
+  | { readonly definition: GuardDefinition }
 
 /** How many routes that the files no longer have are remembered, in case an earlier version comes back. The oldest are forgotten. */
 const UNROUTED_MAX = 200
@@ -57,15 +64,46 @@ export function guardsAfterDeploy(
   )
   // The loss of a whole service says nothing new beside that of one of its routes.
   const named = lost.filter((loss) => 'route' in loss && loss.route.rule !== undefined)
+  const definitions = definitionsAfter(before, unrouted, deploy)
+  // The files that a rollback has left running would otherwise bring a leaked password back with their next deploy.
+  const revived = overridingDefinitions(before, deploy.running).flatMap((inForce) => {
+    const definition = definitionIn(shape, inForce)
+    return definition && isSame(definitionIn(deploy.running, inForce), definition) ? { definition } : []
+  })
   return {
     guards: {
-      ...own,
+      ...withDefinitions(own, definitions),
       routes: [...unrouted.slice(-UNROUTED_MAX), ...own.routes],
       // Without `isUnpublished`, such a port is closed only in a version that is seen to publish it.
       ports: [...idle.map(({ isUnpublished: _, ...port }) => port).slice(-UNROUTED_MAX), ...own.ports],
     },
-    losses: [...(named.length > 0 ? named : lost), ...(isWanted ? [] : reopened.map((port) => ({ port })))],
+    losses: [
+      ...(named.length > 0 ? named : lost),
+      ...(isWanted ? [] : reopened.map((port) => ({ port }))),
+      ...revived,
+    ],
   }
+}
+
+/** A guard that the files no longer define keeps its definition, unless its routes are now open or guarded otherwise on purpose. */
+function definitionsAfter(
+  { definitions = [], routes }: ProjectGuards,
+  unrouted: readonly GuardedRoute[],
+  { shape, defined }: GuardedDeploy,
+): readonly GuardDefinition[] {
+  if (defined === null) return []
+  const isUsedBy = (some: readonly GuardedRoute[], definition: GuardDefinition): boolean =>
+    some.some(({ middlewares }) =>
+      (definition.members ?? [guardNameOf(definition)]).some((name) => middlewares.includes(name)),
+    )
+  const dropped = definitions.filter(
+    (each) => !defined.has(each.key) && (isUsedBy(unrouted, each) || !isUsedBy(routes, each)),
+  )
+  const own = (shape.guardDefinitions ?? []).map((each) => {
+    const { bundle } = definitions.find((known) => isSame(known, each)) ?? {}
+    return bundle === undefined ? each : { ...each, bundle }
+  })
+  return [...dropped.slice(-UNROUTED_MAX), ...own]
 }
 
 /** `rest` is what stays remembered of a route because the new routers do not serve all of it. */

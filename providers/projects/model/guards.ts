@@ -6,6 +6,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isLoopback } from '../../../discovery/host-port.ts'
 import type { GuardedRoute } from '../../traefik/logins/guarded-route.ts'
+import { joinedDefinitions, withDefinitions, withDefinitionsOf, withoutBundles } from './guard-definitions.ts'
 import type { Project } from './project.ts'
 import { versionOf, without } from './record.ts'
 import {
@@ -34,8 +35,9 @@ export function withGuardsRemembered(project: Project): Project {
   }
   // The version that a deploy replaces may have guards which that deploy has ended.
   const numbers = isStarting ? [rollout.to, ...(rollout.isRollback ? [current] : [])] : [current]
-  for (const number of numbers) guards = withGuardsOf(guards, versionOf(project, number)?.shape)
-  return withGuards(next, guards)
+  const serving = numbers.flatMap((number) => versionOf(project, number) ?? [])
+  for (const { shape } of serving) guards = withGuardsOf(guards, shape)
+  return withGuards(next, withDefinitionsOf(guards, project, serving))
 }
 
 /** Returns the record with these guards; the same object if it has them. */
@@ -79,6 +81,7 @@ export function withGuardsOf(guards: ProjectGuards, shape: ProjectShape | undefi
     ports.set(key, { ...ports.get(key), ...port })
   }
   return {
+    ...guards,
     routes: [...guards.routes, ...guardedRoutes.filter((route) => !known.has(routeKey(route)))],
     middlewares,
     ports: [...ports.values()],
@@ -92,11 +95,19 @@ export function joinedGuards(later: ProjectGuards, earlier: ProjectGuards): Proj
   const isNew = (port: ClosedPort): boolean => !later.ports.some((each) => isDeepStrictEqual(each, port))
   return {
     ...earlier,
-    ...later,
+    ...withDefinitions(later, joinedDefinitions(later.definitions, earlier.definitions)),
     routes: [...later.routes, ...earlier.routes.filter((route) => !known.has(routeKey(route)))],
     middlewares: later.middlewares.length > 0 ? later.middlewares : earlier.middlewares,
     ports: [...later.ports, ...earlier.ports.filter(isNew)],
   }
+}
+
+/** Returns the guards that a project leaves behind when its record is deleted. Plain Compose decides about the labels of a released project. */
+export function guardsLeftBy({
+  guards,
+  release,
+}: Pick<Project, 'guards' | 'release'>): ProjectGuards | undefined {
+  return guards && (release ? without(guards, 'definitions') : withoutBundles(guards))
 }
 
 /** Returns the middlewares that are in force for a domain, even if the present version lacks that domain. */

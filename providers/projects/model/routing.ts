@@ -4,6 +4,7 @@
  * the same labels to its containers (`runner/plan/routed-model.ts`).
  */
 
+import type { GuardDefinition } from '../../traefik/logins/guard-definition.ts'
 import type { GuardedRoute } from '../../traefik/logins/guarded-route.ts'
 
 /** A TCP port in the containers of a service. */
@@ -52,6 +53,8 @@ export interface ProjectGuards {
   /** The entries of `--middleware` that are in force. */
   readonly middlewares: readonly string[]
   readonly ports: readonly ClosedPort[]
+  /** The definitions that are in force for the guards of the project's labels. Absent if there is none. */
+  readonly definitions?: readonly GuardDefinition[]
   /** `--unpublish` is in force. */
   readonly unpublish?: true
 }

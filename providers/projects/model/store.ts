@@ -83,13 +83,14 @@ export const PROJECT_EXAMPLE: object = {
   homes: [{ node: '', places: {} }],
 }
 
-/** The names of the sealed values that a project refers to: those of `versions`, the files with its settings, and its variables and logins. */
+/** The names of the sealed values that a project refers to: those of `versions`, the files with its settings and its guards, and its variables and logins. */
 export function sealedNamesOf(project: Project, versions = project.versions): readonly string[] {
   return [
     ...versions.flatMap(({ bundle, secrets = {} }) => [
       SEALED.bundle + bundle,
       ...Object.values(secrets).map((revision) => SEALED.secret + revision),
     ]),
+    ...(project.guards?.definitions ?? []).flatMap(({ bundle }) => (bundle ? SEALED.bundle + bundle : [])),
     ...(project.declared ? [SEALED.bundle + project.declared.bundle] : []),
     ...(project.follows ? [SEALED.given + project.follows.given] : []),
     ...(project.move?.backup ? [SEALED.secret + project.move.backup.target.password] : []),
@@ -328,10 +329,11 @@ export class ProjectStore {
     return [...this.#keepingData(record), ...this.#keepingGuards(record)]
   }
 
-  #keepingGuards({ name, partOf, guards, versions }: Project): readonly KvOperation[] {
+  #keepingGuards(record: Project): readonly KvOperation[] {
+    const { name, partOf, versions } = record
     // A restored copy may have borrowed the name of a removed project.
     if (partOf !== undefined || versions.at(-1)?.shape.isolation) return []
-    const key = this.prefixes.formerGuards + name
+    const [key, guards] = [this.prefixes.formerGuards + name, guardsModule().guardsLeftBy(record)]
     if (guards !== undefined)
       return [{ verb: 'set', key, value: Buffer.from(JSON.stringify(guards)), flags: 0n }]
     return this.formerGuards.values.has(name) ? [{ verb: 'delete', key }] : []

@@ -1,4 +1,5 @@
 import type { CronTimes } from '../../schedules/cron.ts'
+import type { GuardDefinition } from '../../traefik/logins/guard-definition.ts'
 import type { GuardedRoute } from '../../traefik/logins/guarded-route.ts'
 import type { ByHost } from './by-host-shape.ts'
 import type { PublishedRange } from './ports/ranges.ts'
@@ -204,6 +205,8 @@ export interface ProjectShape {
   readonly guards?: readonly string[]
   /** Its routes that have a guard. Absent if there is none, and in the history. The scheduler's node adds it to a live version that lacks it. */
   readonly guardedRoutes?: readonly GuardedRoute[]
+  /** What its labels define under the names of guards. Absent if nothing, and until all members run 0.9.0. It is added like `guardedRoutes`. */
+  readonly guardDefinitions?: readonly GuardDefinition[]
   /** The ports that stay closed in a version without `routing`, because a later version has closed them. */
   readonly closedPorts?: readonly ServicePort[]
   /** The services and data above are those of one group of this project. */

@@ -1,6 +1,8 @@
 /* What the result of a rollout or a restore says about guards. */
 
 import { abridged } from '../../../runtime/text.ts'
+import { type GuardDefinition, guardNameOf } from '../../traefik/logins/guard-definition.ts'
+import { overridingDefinitions } from '../model/guard-definitions.ts'
 import { guardsOf, routeKey, undefinedGuards } from '../model/guards.ts'
 import { modeOf } from '../model/mode.ts'
 import type { Project } from '../model/project.ts'
@@ -12,15 +14,17 @@ import { unclosablePorts } from './kept-guards.ts'
 
 const NAMED_MAX = 4
 
-/** Says which routes and ports an earlier version cannot serve, or cannot protect, because a later version has guarded them. */
+/** Says which routes and ports an earlier version cannot serve or protect because of a later version, and which of its guards are not in force. */
 export function closedRoutesOf(project: Project, shape: ProjectShape | undefined): readonly string[] {
   if (shape === undefined || project.partOf !== undefined) return []
   const guards = guardsOf(project)
   const closed = closedText(guards, undefinedGuards(guards, shape))
   const ports = [...new Set(unclosablePorts(shape, guards).map(portText))]
   const unreached = portsWithoutRoute(shape)
+  const overridden = overriddenText(overridingDefinitions(guards, shape))
   return [
     closed && `${closed} (deploy the later files, or these with --no-middleware --yes to open it)`,
+    overridden && `${overridden} (to change that, deploy files with the definition that you want)`,
     unreached.length > 0 &&
       `${unreached.join(', ')} stays closed, and this version has no route that leads there`,
     ports.length > 0 &&
@@ -36,10 +40,40 @@ export function closedByRollback(project: Project): string | null {
   const [before = [], after = []] = [current, rollout.to].map((number) =>
     undefinedGuards(guards, versionOf(project, number)?.shape),
   )
-  return closedText(
-    guards,
-    after.filter((name) => !before.includes(name)),
+  const [present = [], unstored = []] = [current, rollout.to].map((number) =>
+    overridingDefinitions(guards, versionOf(project, number)?.shape).filter(isUnstored),
   )
+  const texts = [
+    closedText(
+      guards,
+      after.filter((name) => !before.includes(name)),
+    ),
+    overriddenText(unstored.filter((each) => !present.includes(each))),
+  ]
+  return texts.filter((text) => text !== null).join('; ') || null
+}
+
+/** Says what is in force in place of the definitions of an earlier version; null if nothing is. */
+export function overriddenText(definitions: readonly GuardDefinition[]): string | null {
+  const { stored, unstored } = Object.groupBy(definitions, (each) =>
+    isUnstored(each) ? 'unstored' : 'stored',
+  )
+  const texts = [
+    stored &&
+      `the middleware ${quotedNames(stored)} stays as a later deploy has defined it, and closes its routes if that does not work`,
+    unstored &&
+      `the routes with the middleware ${quotedNames(unstored)} stay closed, because a later deploy has changed it, and the cluster lacks those files`,
+  ]
+  return texts.filter((text) => text !== undefined).join('; ') || null
+}
+
+/** The record itself has all that is kept of a chain. */
+function isUnstored({ bundle, members }: GuardDefinition): boolean {
+  return bundle === undefined && members === undefined
+}
+
+function quotedNames(definitions: readonly GuardDefinition[]): string {
+  return abridged([...new Set(definitions.map((each) => `"${guardNameOf(each)}"`))], NAMED_MAX)
 }
 
 function closedText({ routes }: ProjectGuards, lacking: readonly string[]): string | null {
@@ -70,11 +104,15 @@ export function unguardedOnAbsent(project: Project, cluster: Cluster): readonly 
   )
   const wasClosed = from.routing?.unpublished.map(portText) ?? []
   const ports = (to.routing?.unpublished ?? []).map(portText).filter((port) => !wasClosed.includes(port))
+  const changed = overridingDefinitions({ definitions: to.guardDefinitions ?? [] }, from)
   const opened = [
     ...(routes.length > 0
       ? [
           `its own Traefik may serve ${abridged([...new Set(routes.map(({ name }) => name))], NAMED_MAX)} without the new middlewares`,
         ]
+      : []),
+    ...(changed.length > 0
+      ? [`its own Traefik may use the earlier definition of ${quotedNames(changed)}`]
       : []),
     ...(ports.length > 0 ? [`it may publish ${abridged(ports, NAMED_MAX)}`] : []),
   ]

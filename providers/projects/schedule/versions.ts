@@ -83,7 +83,7 @@ export function isSameContent(a: VersionContent, b: VersionContent): boolean {
   const essence = ({ shape, restoredSecrets: _held, ...content }: VersionContent): unknown => ({
     ...content,
     shape: {
-      ...without(shape, 'guards', 'guardedRoutes'),
+      ...without(shape, 'guards', 'guardedRoutes', 'guardDefinitions'),
       services: shape.services.map((each) =>
         without(each, 'reliesOn', 'memoryBytes', 'onlyReads', 'jobRule', 'published', 'isOnHostNetwork'),
       ),

@@ -18,6 +18,7 @@ import { withHost } from '../rules/with-host.ts'
 import { type JsonObject, objectAt, textsOf } from '../syntax/json.ts'
 import { ownName, withoutHost } from '../syntax/references.ts'
 import { DOMAIN_ROUTERS } from '../targets/own-objects.ts'
+import type { GuardDefinition } from './guard-definition.ts'
 import type { GuardedRoute } from './guarded-route.ts'
 import {
   includes,
@@ -32,6 +33,8 @@ export interface KeptGuards {
   readonly routes: readonly GuardedRoute[]
   /** The guards that the project's labels once defined, and that the version in force does not define. */
   readonly undefinedNames: readonly string[]
+  /** The definitions that are in force for the guards of its labels. */
+  readonly definitions?: readonly GuardDefinition[]
 }
 
 /** A router of the document that the labels of a project have declared. */

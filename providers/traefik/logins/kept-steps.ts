@@ -1,13 +1,10 @@
 /* The middlewares that `kept-guards.ts` adds to a router. */
 
-import { type JsonObject, objectAt, sameJson, textsOf } from '../syntax/json.ts'
+import { objectAt, sameJson, textsOf } from '../syntax/json.ts'
 import { ownName } from '../syntax/references.ts'
 import type { GuardedRoute } from './guarded-route.ts'
 import { type GuardedPiece, guardedPieces, type ProjectRouter } from './kept-guards.ts'
 import { CLOSED, type LoginFacts, type MiddlewareStep, type Middlewares, mayGuard } from './middlewares.ts'
-
-/** The TCP middleware with the name `CLOSED`. No connection comes from the broadcast address. */
-export const CLOSING_TCP: JsonObject = { ipAllowList: { sourceRange: ['255.255.255.255/32'] } }
 
 /** A router, or a part of one, with the guards that are added to it. */
 export interface KeptPiece extends GuardedPiece {

@@ -1,9 +1,8 @@
 import { hash } from 'node:crypto'
 import { formatHostPort, isLoopback } from '../../../discovery/host-port.ts'
-import { atOnce } from '../../../runtime/steps.ts'
 import { listed } from '../../../runtime/words.ts'
+import { nameOn } from '../document/host-objects.ts'
 import { byPrecedence, PROJECT } from '../document/merge.ts'
-import type { Contribution } from '../instance/contribution.ts'
 import { faultsOf } from '../instance/faults.ts'
 import { SENTINEL } from '../instance/mistakes.ts'
 import { isGuard, isPerProject } from '../syntax/guards.ts'
@@ -15,8 +14,10 @@ import type { TraefikDocument } from '../view/served.ts'
 import { type Call, CLUSTER, callOf, contestedBy, digestKey, rivalsIn } from './calls.ts'
 import type { ClusterMiddlewares } from './cluster-middlewares.ts'
 import { type Callee, type CallFacts, calleeOf } from './copies.ts'
+import type { GuardLabels } from './guard-definition.ts'
+import { type DefinitionInForce, definitionsInForce, type Replacement } from './kept-definitions.ts'
 import type { KeptGuards } from './kept-guards.ts'
-import { callerOf, DEFINITIONS, isOtherVersion } from './users.ts'
+import { callerOf, isOtherVersion } from './users.ts'
 
 /** All that decides what the middlewares of a document become for one poller. */
 export interface LoginFacts extends CallFacts {
@@ -26,6 +27,8 @@ export interface LoginFacts extends CallFacts {
   readonly guardsInFiles?: ReadonlySet<string>
   /** The routes that must stay guarded, by project. */
   readonly kept?: ReadonlyMap<string, KeptGuards> | undefined
+  /** Gives the labels of the definitions in `kept`. */
+  readonly guardLabels?: GuardLabels | undefined
   /** The project whose deploy is planned. Its routes do not use what its running containers define. */
   readonly replaced?: string
   /** The poller shares the network of this host. Any other may resolve the names of containers by itself. */
@@ -50,6 +53,8 @@ export interface MiddlewareStep {
   readonly isAmbiguous?: boolean
   /** The route that has this guard only because it had it in another version. */
   readonly keptFor?: string
+  /** It has the definition of a later deploy, and not that of the container's labels. */
+  readonly isKept?: boolean
   /** Only Traefik knows whether it can build this middleware. */
   readonly isUncertain?: boolean
   readonly call?: Call
@@ -64,6 +69,7 @@ interface Definition {
   readonly isGone?: boolean
   /** What the chain contains in the other versions of its project that receive requests. */
   readonly otherMembers?: readonly string[]
+  readonly kept?: Replacement | undefined
 }
 
 /** Name of the middleware that answers 503. It has a dot, so no label can define it. */
@@ -88,10 +94,7 @@ export class Middlewares {
   /** What the cluster must store: the projects of guards by `USING_PROJECT/@NAME`, and their digests by {@link digestKey}. */
   readonly inUse = new Map<string, string>()
   readonly #facts: LoginFacts
-  readonly #declared: ReadonlyMap<
-    string,
-    readonly { readonly value: JsonObject; readonly from: Contribution }[]
-  >
+  readonly #declared: ReadonlyMap<string, readonly DefinitionInForce[]>
   readonly #known = new Map<string, readonly MiddlewareStep[]>()
   readonly #digests = new Map<string, string>()
   /** `guardsInFiles` by the name of the guard. */
@@ -103,13 +106,13 @@ export class Middlewares {
       const [project = '', name = ''] = key.split('/@')
       this.#inFiles.getOrInsert(name, []).push(project)
     }
-    this.#declared = Map.groupBy(atOnce(DEFINITIONS.from(facts.document.parts)), ({ name }) => name)
+    this.#declared = Map.groupBy(definitionsInForce(facts), ({ name }) => name)
   }
 
-  /** Resolves the cluster's middlewares and all logins even if no router has them, since Traefik's own files may name them. */
+  /** Resolves the cluster's middlewares, all logins and the outdated guards even if no router has them, since Traefik's own files may name them. */
   unasked(): readonly MiddlewareStep[] {
     const logins = [...this.#declared].flatMap(([name, all]) =>
-      all.some(({ value }) => value.forwardAuth) ? name : [],
+      all.some(({ value, kept }) => value.forwardAuth ?? kept) ? name : [],
     )
     return [...this.#facts.cluster.keys(), ...logins].flatMap((written) => {
       const steps = this.of(written, undefined)
@@ -145,9 +148,22 @@ export class Middlewares {
     const name = written.replace(/@http$/, '')
     if (name.includes('@')) return [{ written, name, isUncertain: true }]
     const value = this.#served('middlewares', name)
-    return value === undefined
-      ? [closed(written, 'is not defined')]
-      : this.#ofLabels(written, name, { value, project })
+    if (value === undefined) return [closed(written, 'is not defined')]
+    const ofHost = name === withoutHost(name) ? undefined : this.#declarationOnHost(name, project)
+    if (ofHost?.kept) return this.#build(written, name, { ...ofHost, project })
+    return this.#ofLabels(written, name, { value, project })
+  }
+
+  /** Finds the origin of a middleware that differs by host, such as `login.on.n1`. */
+  #declarationOnHost(name: string, project: string | undefined): DefinitionInForce | undefined {
+    return this.#declared
+      .get(withoutHost(name))
+      ?.toSorted((a, b) => byPrecedence(a.from, b.from))
+      .find(
+        (each) =>
+          callerOf(each.from) === project &&
+          nameOn(each.name, [each.from.instance.node.record.name]) === name,
+      )
   }
 
   /** The document has one middleware of each name. A guard must be that of the user's own project, or of the one that it is bound to. */
@@ -277,7 +293,7 @@ export class Middlewares {
   #definitionsOf(name: string): readonly Definition[] {
     const all = this.#declared.get(name) ?? []
     const byProject = new Map<string | undefined, Definition>()
-    for (const { value, from } of all.toSorted((a, b) => byPrecedence(a.from, b.from)))
+    for (const { value, from, kept } of all.toSorted((a, b) => byPrecedence(a.from, b.from)))
       byProject.getOrInsertComputed(callerOf(from), (project) => {
         const others = all.filter(
           (each) => each.from.excluded === null && isOtherVersion(each.from, [{ from }]),
@@ -285,6 +301,7 @@ export class Middlewares {
         return {
           value,
           project,
+          kept,
           isGone: from.gone === true,
           otherMembers: others.flatMap((each) => membersOf(each.value)),
         }
@@ -299,10 +316,10 @@ export class Middlewares {
     return [...byProject.values()]
   }
 
-  #effectOf({ value, project }: Definition): string {
+  #effectOf({ value, project, kept }: Definition): string {
     const call = project === undefined ? null : callOf(value, project)
     const steps = value.chain
-      ? membersOf(value).flatMap((each) => this.of(each, project))
+      ? [...membersOf(value), ...(kept?.members ?? [])].flatMap((each) => this.of(each, project))
       : [{ name: '', value, callee: call && calleeOf(call, this.#facts) }]
     return steps
       .map((step) =>
@@ -314,9 +331,10 @@ export class Middlewares {
   }
 
   #build(written: string, name: string, definition: Definition): readonly MiddlewareStep[] {
-    const { value, project } = definition
+    const { value, project, kept } = definition
+    if (kept?.fault) return [{ ...closed(written, kept.fault), isKept: true }]
     const [type = '', second] = Object.keys(value)
-    const step = { written, name, type, value }
+    const step = { written, name, type, value, ...(kept && { isKept: true }) }
     if (faultsOf({ key: '', section: 'http', kind: 'middlewares', name, value }, NEWEST_RELEASE).length > 0) {
       const fault = 'has a mistake'
       return [
@@ -325,7 +343,8 @@ export class Middlewares {
     }
     if (type === 'chain') {
       const own = membersOf(value).flatMap((each) => this.of(each, project))
-      const others = new Set(definition.otherMembers?.flatMap((each) => this.of(each, project)))
+      const further = [...(definition.otherMembers ?? []), ...(kept?.members ?? [])]
+      const others = new Set(further.flatMap((each) => this.of(each, project)))
       return [...own, ...others.values().filter((each) => mayGuard(each) && !own.includes(each))]
     }
     this.#put(name, value)

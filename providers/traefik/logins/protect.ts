@@ -2,8 +2,9 @@ import { atOnce } from '../../../runtime/steps.ts'
 import { RETRIES } from '../document/retries.ts'
 import { type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
 import { addFallbacks } from './fallbacks.ts'
+import { CLOSING_TCP, keptTcpMiddlewares } from './kept-definitions.ts'
 import type { ProjectRouter } from './kept-guards.ts'
-import { CLOSING_TCP, isSameStep, type KeptPiece, keptPieces } from './kept-steps.ts'
+import { isSameStep, type KeptPiece, keptPieces } from './kept-steps.ts'
 import {
   CLOSED,
   CLOSING,
@@ -46,7 +47,7 @@ export function protect(facts: LoginFacts): Protection {
     ...middlewares.added,
     routers: newObject(),
     'tcp.routers': newObject(),
-    'tcp.middlewares': newObject(),
+    'tcp.middlewares': keptTcpMiddlewares(facts),
   }
   const uncertain: string[] = []
   const ways = new Map<string, Way | null>()

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { groupsOf, projectOf } from '../../../../providers/projects/model/groups.ts'
 import { versionOf } from '../../../../providers/projects/model/record.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
+import { Listeners } from '../../../../runtime/listeners.ts'
 import { onFirstUse } from '../../../../runtime/on-first-use.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -11,10 +12,15 @@ import { AccountHosts } from '../account/hosts.ts'
 import { guard } from '../deploy/records.ts'
 import { isLocked, namesOfHistory, sweepLoop } from '../deploy/sealed.ts'
 import { sourcesOver } from '../deploy/sources.ts'
+import type { GuardLabelsReader } from '../domains/guard-labels.ts'
 import { SavedGuards } from '../domains/saved-guards.ts'
 import type { ProjectsContext } from './context.ts'
 import { addApiRoutes } from './routes.ts'
 
+const labelsModule = onFirstUse<typeof import('../domains/guard-labels.ts')>(
+  import.meta,
+  '../domains/guard-labels.ts',
+)
 const urlsModule = onFirstUse<typeof import('./urls.ts')>(import.meta, './urls.ts')
 const standingModule = onFirstUse<typeof import('../ports/standing.ts')>(import.meta, '../ports/standing.ts')
 const visitsModule = onFirstUse<typeof import('./visits.ts')>(import.meta, './visits.ts')
@@ -87,6 +93,19 @@ export function setUpApi(
     log: host.log,
   })
   host.views.keptGuards = () => guards.current()
+  const labelsRead = new Listeners()
+  let labels: GuardLabelsReader | undefined
+  host.views.guardLabels = {
+    current() {
+      labels ??= new (labelsModule().GuardLabelsReader)({
+        store,
+        log: host.log,
+        onChange: () => labelsRead.notify(),
+      })
+      return labels.current()
+    },
+    onChange: (listener) => labelsRead.add(listener),
+  }
   host.run('the guarded routes', guards, { startsEarly: true })
   host.views.projectsGuard = (isExclusive, call) => guard(context, isExclusive, call)
   host.views.clusterSecret = (name) => {

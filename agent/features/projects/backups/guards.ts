@@ -2,10 +2,15 @@
 
 import type { BackupManifest } from '../../../../providers/projects/backups/manifest.ts'
 import { misdatedIn } from '../../../../providers/projects/model/backups/dates.ts'
+import {
+  joinedDefinitions,
+  withDefinitions,
+  withoutBundles,
+} from '../../../../providers/projects/model/guard-definitions.ts'
 import { NO_GUARDS, withGuardsOf } from '../../../../providers/projects/model/guards.ts'
 import type { ProjectGuards } from '../../../../providers/projects/model/routing.ts'
 import type { Remark } from '../../../../providers/projects/spec/remark.ts'
-import { withGuardedRoutes } from '../domains/guards.ts'
+import { withGuardsOfFiles } from '../domains/guards.ts'
 import { takenRouterOf } from '../domains/router-names.ts'
 import type { BackupsContext } from './context.ts'
 import type { RestoreSource } from './groups.ts'
@@ -30,10 +35,9 @@ export async function formerGuardsOf(
   const remembered = context.store.formerGuards.values.get(name)
   if (remembered !== undefined) return remembered
   const { guards = NO_GUARDS, bundle, version } = await newestManifest(backups, context.clusterOf().nowMs)
-  return withGuardsOf(
-    guards,
-    await withGuardedRoutes(context, name, { bundle, shape: version.shape }, signal),
-  )
+  const shape = await withGuardsOfFiles(context, name, { bundle, shape: version.shape }, signal)
+  const definitions = joinedDefinitions(guards.definitions, shape.guardDefinitions)
+  return withoutBundles(withDefinitions(withGuardsOf(guards, shape), definitions))
 }
 
 /** As `takenRouterOf`, for the version of a backup. */

@@ -6,22 +6,31 @@ import { type GuardLoss, guardsAfterDeploy } from '../../../../providers/project
 import { bindingsOf } from '../../../../providers/projects/domains/publishing.ts'
 import { NO_GUARDS } from '../../../../providers/projects/model/guards.ts'
 import type { BundleFiles } from '../../../../providers/projects/model/packing.ts'
+import { versionOf } from '../../../../providers/projects/model/record.ts'
 import type { ProjectGuards } from '../../../../providers/projects/model/routing.ts'
 import { portText } from '../../../../providers/projects/model/routing.ts'
 import type { ProjectShape } from '../../../../providers/projects/model/version.ts'
 import { type Analysis, loadBundle } from '../../../../providers/projects/spec/analyse.ts'
 import type { LoadedProject } from '../../../../providers/projects/spec/load.ts'
+import { whereOf } from '../../../../providers/projects/spec/routes/declared.ts'
+import {
+  guardDefinitionsOf,
+  middlewaresIn,
+} from '../../../../providers/projects/spec/routes/guard-definitions.ts'
 import { guardedRoutesOf } from '../../../../providers/projects/spec/routes/guarded-routes.ts'
 import { routedFiles } from '../../../../providers/projects/spec/routes/routed-files.ts'
 import { type GuardJudge, routersOf } from '../../../../providers/projects/spec/routes/routers.ts'
+import { guardNameOf } from '../../../../providers/traefik/logins/guard-definition.ts'
 import type { GuardedRoute } from '../../../../providers/traefik/logins/guarded-route.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployLoss } from '../api/deploy/answers.ts'
 import type { DeployRequest } from '../api/deploy/request.ts'
 import { containerNamesOf } from './container-names.ts'
 import { guardNamesOf } from './logins.ts'
+import { keepsDefinitions } from './missing-guards.ts'
 
-type GuardsContext = Pick<ProjectsContext, 'store'> & Partial<Pick<ProjectsContext, 'surveyLogins'>>
+type GuardsContext = Pick<ProjectsContext, 'store' | 'levels'> &
+  Partial<Pick<ProjectsContext, 'surveyLogins'>>
 
 /** What a deploy does to the guards of its project. */
 export interface GuardsInquiry {
@@ -30,7 +39,7 @@ export interface GuardsInquiry {
   readonly losses: readonly DeployLoss[]
 }
 
-/** Adds the guarded routes to the shape of a deploy, and compares them with those that the project has had. */
+/** Adds the guarded routes and the definitions of guards to the shape of a deploy, and compares them with those that the project has had. */
 export async function inquireGuards(
   context: GuardsContext,
   name: string,
@@ -44,14 +53,19 @@ export async function inquireGuards(
   if (isIdle || refusals.length > 0 || analysis.shape.isolation)
     return { analysis, guards: { before, after: before, losses: [] } }
   const loaded = routedFiles(await loadBundle(bundle, name), analysis.shape.routing)
-  const routers = await routersOf(loaded, judgeOf(context, name, loaded, signal))
-  const guardedRoutes = guardedRoutesOf(routers)
-  const shape = withRoutes(analysis.shape, guardedRoutes, loaded)
+  const judge = judgeOf(context, name, loaded, signal)
+  const [routers, middlewares] = [await routersOf(loaded, judge), middlewaresIn(loaded)]
+  const routed = withRoutes(analysis.shape, guardedRoutesOf(routers), loaded)
+  const isKept = keepsDefinitions(context)
+  const shape = isKept ? await withGuardDefinitions(routed, loaded, judge) : routed
+  const old = context.store.projects.values.get(name)
   const bindings = [...loaded.services.values()]
     .flatMap(bindingsOf)
     .filter(({ hostIp }) => !isLoopback(hostIp))
   const { guards: after, losses } = guardsAfterDeploy(before, {
     ...{ shape, routers },
+    running: old && versionOf(old, old.current)?.shape,
+    defined: isKept ? new Set(middlewares.keys()) : null,
     published: bindings.map(portText),
     typedMiddlewares: declared ? undefined : flags.middlewares,
     isRepublishing: !declared && flags.unpublish === false,
@@ -65,9 +79,14 @@ export async function inquireGuards(
         { key: 'unpublish', where, message: `"${port}" is published again, where no middleware protects it` },
       ]
     }
-    const { route, router, middlewares } = loss
+    if ('definition' in loss) {
+      const message = `the middleware "${guardNameOf(loss.definition)}" gets back the definition that a later deploy has replaced`
+      const objects = middlewares.get(loss.definition.key) ?? []
+      return objects.slice(0, 1).map((each) => ({ key: 'middlewares', where: whereOf(each), message }))
+    }
+    const { route, router } = loss
     const where = ((router.isOfDomain && (declared?.middlewares ?? declared)) || router).where
-    return middlewares.map((each) => ({
+    return loss.middlewares.map((each) => ({
       ...{ key: 'middlewares', where },
       message: `${route.name} loses the middleware "${each}"`,
     }))
@@ -76,18 +95,22 @@ export async function inquireGuards(
   return { analysis: { ...analysis, shape }, guards: { before, after, losses: [...distinct.values()] } }
 }
 
-/** Returns the shape of a version from before 0.9.0 with its guarded routes; the same object if it has none. */
-export async function withGuardedRoutes(
+/** Returns the shape of a version from before 0.9.0 with its guarded routes and definitions; the same object if it lacks none. */
+export async function withGuardsOfFiles(
   context: GuardsContext,
   name: string,
   { bundle, shape }: { readonly bundle: BundleFiles; readonly shape: ProjectShape },
   signal: AbortSignal,
 ): Promise<ProjectShape> {
-  if (shape.guardedRoutes !== undefined || shape.isolation) return shape
+  if ((shape.guardedRoutes && shape.guardDefinitions) || shape.isolation) return shape
   try {
     const loaded = routedFiles(await loadBundle(bundle, name, shape), shape.routing)
-    const guardedRoutes = guardedRoutesOf(await routersOf(loaded, judgeOf(context, name, loaded, signal)))
-    return withRoutes(shape, guardedRoutes, loaded)
+    const judge = judgeOf(context, name, loaded, signal)
+    const routed = shape.guardedRoutes
+      ? shape
+      : withRoutes(shape, guardedRoutesOf(await routersOf(loaded, judge)), loaded)
+    const isDue = shape.guardDefinitions === undefined && keepsDefinitions(context)
+    return isDue ? await withGuardDefinitions(routed, loaded, judge) : routed
   } catch (error) {
     if (error instanceof ComposeError) return shape
     throw error
@@ -105,6 +128,15 @@ function withRoutes(
   return { ...shape, guardedRoutes, ...(guards.length > 0 && { guards }) }
 }
 
+async function withGuardDefinitions(
+  shape: ProjectShape,
+  loaded: LoadedProject,
+  judge: GuardJudge,
+): Promise<ProjectShape> {
+  const guardDefinitions = await guardDefinitionsOf(loaded, judge)
+  return guardDefinitions.length === 0 ? shape : { ...shape, guardDefinitions }
+}
+
 /** A name that has guarded a route of the project stays a guard while the container that defines it is down. */
 function judgeOf(
   context: GuardsContext,
@@ -112,9 +144,11 @@ function judgeOf(
   loaded: LoadedProject,
   signal: AbortSignal,
 ): GuardJudge {
-  const proven = context.store
-    .guardsOf(project)
-    .routes.flatMap(({ middlewares, unknown }) => middlewares.filter((name) => !unknown?.includes(name)))
+  const { routes, definitions = [] } = context.store.guardsOf(project)
+  const proven = [
+    ...routes.flatMap(({ middlewares, unknown }) => middlewares.filter((name) => !unknown?.includes(name))),
+    ...definitions.flatMap(({ members = [] }) => members),
+  ]
   const verdicts = new Map<string, ReturnType<GuardJudge>>()
   let survey: ReturnType<ProjectsContext['surveyLogins']> | undefined
   const judge: GuardJudge = async (name) => {

@@ -14,7 +14,12 @@ export function keptGuardsView(store: ProjectStore): () => ReadonlyMap<string, K
   const read = (name: string, record: Project | undefined): KeptGuards => {
     const guards = store.guardsOf(name)
     const shape = record && versionOf(record, versionToServe(record))?.shape
-    const fresh = { routes: guards.routes, undefinedNames: undefinedGuards(guards, shape) }
+    const { routes, definitions } = guards
+    const fresh = {
+      routes,
+      undefinedNames: undefinedGuards(guards, shape),
+      ...(definitions && { definitions }),
+    }
     return isDeepStrictEqual(fresh, kept.get(name)) ? (kept.get(name) as KeptGuards) : fresh
   }
   return () => {
@@ -27,7 +32,7 @@ export function keptGuardsView(store: ProjectStore): () => ReadonlyMap<string, K
     ])) {
       const record = store.projects.values.get(name)
       const guards = record?.partOf ? null : known.getOrInsertComputed(stored, () => read(name, record))
-      if (guards?.routes.length) next.set(name, guards)
+      if (guards?.routes.length || guards?.definitions) next.set(name, guards)
     }
     if (next.size !== kept.size || next.entries().some(([name, guards]) => kept.get(name) !== guards))
       kept = next

@@ -67,6 +67,14 @@ export const PROJECT_CODES = {
     remedy:
       'Let each host reach the mesh port of the other, or set `mesh.behind_nat` on a host that cannot be reached. Check that both still run projects.',
   },
+  'project-guard-kept': {
+    check: 'projects',
+    severity: 'warn',
+    meaning:
+      'An earlier version of a project runs, and its labels define a password, an address list or a login differently from a later deploy. The later definition stays in force.',
+    remedy:
+      'Run `constellation deploy FOLDER` with the definition that you want. For the earlier one, deploy the files that run, and confirm that.',
+  },
   'project-port-closed': {
     check: 'projects',
     severity: 'warn',

@@ -15,7 +15,7 @@ import type { ProjectFacts } from './rules/facts.ts'
 import { undeployedRevision, unreadSettings } from './rules/following.ts'
 import { failingDependency } from './rules/groups.ts'
 import { outdatedValues } from './rules/host-values.ts'
-import { closedPorts, mixedVisitors } from './rules/routes.ts'
+import { closedPorts, keptDefinitions, mixedVisitors } from './rules/routes.ts'
 import { lackedData, separatedData } from './rules/sharing.ts'
 import { sickHolder } from './rules/sickness.ts'
 import { divergedData, standbyInSameZone, troubledPools, waitingTakeover } from './rules/standby.ts'
@@ -73,6 +73,7 @@ export function projectFindings(
     ...unreadSettings(project),
     ...ofGroup(troubledPools, stuckRemoval, stuckMove, separatedData, lackedData, outdatedValues),
     ...ofProject(mixedVisitors),
+    ...ofProject(keptDefinitions),
     ...ofGroup(closedPorts),
     ...ofProject(stuckRollout),
   ]

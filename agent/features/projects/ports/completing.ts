@@ -4,13 +4,14 @@ import type { HeldLease } from '../../../../consensus/client.ts'
 import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import { hasUnlistedClaims, withPortClaims } from '../../../../providers/projects/model/ports/claims.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
-import { isRemoved, liveVersions } from '../../../../providers/projects/model/record.ts'
+import { isRemoved } from '../../../../providers/projects/model/record.ts'
 import { SEALED } from '../../../../providers/projects/model/store.ts'
 import type { ServiceShape, Version } from '../../../../providers/projects/model/version.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import { keepsDefinitions, missingGuardsReader } from '../domains/missing-guards.ts'
 
 const RETRY_MS = 5000
 
@@ -21,24 +22,25 @@ export function completingLoop(
   lease: Pick<HeldLease, 'guard'>,
 ): Loop {
   const { store, levels } = context
-  const withRoutes = guardedRoutesReader(context)
+  const withGuards = missingGuardsReader(context)
   const examined = new WeakSet<Project>()
   const step = async (signal: AbortSignal): Promise<number> => {
     // An older agent would take the added fields for a change, and make a new version at the next deploy.
     if (levels.refusal(LEVEL.forwardedPorts) !== null) return RETRY_MS
+    const isFinal = keepsDefinitions(context)
     for (const old of [...store.projects.values.values()]) {
       if (examined.has(old) || isRemoved(old)) continue
       const versions: Version[] = []
       for (const version of old.versions)
-        versions.push(await withRoutes(old, await described(store, old, version), signal))
+        versions.push(await withGuards(old, await described(store, old, version), signal))
       const read = versions.every((each, at) => each === old.versions[at]) ? old : { ...old, versions }
       const next = hasUnlistedClaims(read) ? withPortClaims(read, [...store.projects.values.values()]) : read
       if (next !== old && !(await store.swap([{ old, next }], [lease.guard], { signal }))) return RETRY_MS
       // Files that this node cannot open yet are tried again.
       const isOpen = ({ bundle }: Version): boolean => context.secrets.values.has(SEALED.bundle + bundle)
-      if (versions.every(isOpen)) examined.add(old)
+      if (isFinal && versions.every(isOpen)) examined.add(old)
     }
-    return Number.POSITIVE_INFINITY
+    return isFinal ? Number.POSITIVE_INFINITY : RETRY_MS
   }
   return new Loop(
     { retryMs: RETRY_MS },
@@ -48,26 +50,6 @@ export function completingLoop(
       failed: (err) => log.debug({ err }, 'the ports of projects cannot be recorded now; trying again'),
     },
   )
-}
-
-/** Returns the function that adds its guarded routes to a live version from the history or from before 0.9.0. It reads files without any only once. */
-function guardedRoutesReader(context: ProjectsContext) {
-  const unguarded = new Map<string, readonly string[]>()
-  return async (record: Project, version: Version, signal: AbortSignal): Promise<Version> => {
-    const { shape } = version
-    const live = liveVersions(record)
-    const known = (unguarded.get(record.name) ?? []).filter((at) => live.some((each) => each.at === at))
-    const isDue = live.some(({ number }) => number === version.number) && !known.includes(version.at)
-    // The routers of one group may guard the services of another.
-    const mayHaveRoutes = shape.split?.groups.length || shape.services.some(({ isRouted }) => isRouted)
-    const bundle = isDue && mayHaveRoutes && !shape.guardedRoutes && context.store.bundle(version.bundle)
-    if (!bundle) return version
-    const { withGuardedRoutes } = await import('../domains/guards.ts')
-    const read = await withGuardedRoutes(context, projectOf(record), { bundle, shape }, signal)
-    if (read !== shape) return { ...version, shape: read }
-    unguarded.set(record.name, [...known, version.at])
-    return version
-  }
 }
 
 function isUnread({ ports, published }: ServiceShape): boolean {

@@ -16,6 +16,7 @@ import {
   readMiddleware,
 } from '../../../../providers/traefik/logins/cluster-middlewares.ts'
 import { AwayCopies, calleeOf } from '../../../../providers/traefik/logins/copies.ts'
+import { keptCalls } from '../../../../providers/traefik/logins/kept-definitions.ts'
 import type { LoginFacts } from '../../../../providers/traefik/logins/middlewares.ts'
 import { type Protection, protect } from '../../../../providers/traefik/logins/protect.ts'
 import { canonicalJson } from '../../../../providers/traefik/syntax/json.ts'
@@ -84,11 +85,13 @@ export class Logins {
 
   /** Tells the Docker source which containers are called. Returns after how many milliseconds that is due again. */
   follow(callers: readonly Readonly<Record<string, string>>[]): number {
-    const { clock, views } = this.#host
+    const { clock, views, node } = this.#host
+    const inForce = { kept: views.keptGuards?.(), guardLabels: views.guardLabels?.current() }
     const { values } = this.#with.bindings
     if (!isDeepStrictEqual(values, this.#bindings)) this.#bindings = new Map(values)
     const present = [
       ...callers.flatMap((labels) => this.#callsIn.getOrInsertComputed(labels, () => callsInLabels(labels))),
+      ...callers.flatMap((labels) => keptCalls(labels, node, inForce)),
       ...[...this.#middlewares.values()].flatMap((value) => (value && callOf(value, CLUSTER)) ?? []),
     ]
     for (const each of this.#calls.values()) each.endsAtMs = Math.min(each.endsAtMs, clock.now() + LINGER_MS)
@@ -159,6 +162,7 @@ export class Logins {
       bindings: this.#bindings,
       guardsInFiles: new Set(this.#host.views.guardsInFiles?.()),
       kept: this.#host.views.keptGuards?.(),
+      guardLabels: this.#host.views.guardLabels?.current(),
       wildcardNames: this.binder.wildcardNames,
       silent: traefik?.silent.names() ?? new Set(),
       options: traefik?.renderOptions ?? {},
@@ -187,6 +191,7 @@ export class Logins {
       facts.bindings,
       facts.cluster,
       facts.kept,
+      facts.guardLabels,
       [...(facts.guardsInFiles ?? [])].join(),
       [...facts.silent].join(),
       facts.away?.length,

@@ -4,21 +4,19 @@ import { entriesOf, formulaIn } from '../../../compose/values.ts'
 import { serviceName } from '../../../docker/catalog/translate.ts'
 import { readLabels as readWishes } from '../../../docker/labels/labels.ts'
 import { priorityOf } from '../../../traefik/document/duplicates.ts'
-import { readLabels } from '../../../traefik/instance/mistakes.ts'
 import {
   type RouterOutline,
   routerDigest,
   varyingRouterDigest,
 } from '../../../traefik/logins/route-matching.ts'
-import { type Declared, declaredIn } from '../../../traefik/syntax/declared.ts'
 import { isGuard } from '../../../traefik/syntax/guards.ts'
-import { objectAt, textsOf } from '../../../traefik/syntax/json.ts'
+import { textsOf } from '../../../traefik/syntax/json.ts'
 import { ownName } from '../../../traefik/syntax/references.ts'
-import { NEWEST_RELEASE } from '../../../traefik/syntax/schema.ts'
 import { DOMAIN_MIDDLEWARES, DOMAIN_ROUTERS } from '../../../traefik/targets/own-objects.ts'
 import type { ServicePort } from '../../model/routing.ts'
 import type { LoadedProject, LoadedService } from '../load.ts'
-import { balancersOf, isHidden } from './own-labels.ts'
+import { type Labelled, labelsOf, leavesOf, objectsOf, visibleServicesOf } from './declared.ts'
+import { balancersOf } from './own-labels.ts'
 import { suffixedName } from './route-labels.ts'
 
 /** A router of a project's files, or the one that a routed service has by default. */
@@ -53,15 +51,9 @@ export interface FileRouter extends RouterOutline {
 /** Tells whether an HTTP middleware that the project does not define may decide who gets in, or is defined nowhere. */
 export type GuardJudge = (name: string) => Promise<'guard' | 'harmless' | 'unknown'>
 
-type Labelled = Declared & { readonly service: LoadedService }
-
 /** Lists the HTTP and TCP routers of files that have the labels of their domains. */
-export async function routersOf(
-  { services, project }: LoadedProject,
-  judge: GuardJudge,
-): Promise<readonly FileRouter[]> {
-  const routed = [...services.values()].filter((each) => each.replicas > 0 && !isHidden(each))
-  const objects = routed.flatMap(objectsOf)
+export async function routersOf(loaded: LoadedProject, judge: GuardJudge): Promise<readonly FileRouter[]> {
+  const objects = visibleServicesOf(loaded).flatMap(withDefaultRouter)
   const byKey = new Map(objects.map((each) => [each.key, each]))
   const routers: FileRouter[] = []
   for (const router of objects.filter(({ kind, section }) => kind === 'routers' && section !== 'udp')) {
@@ -92,7 +84,7 @@ export async function routersOf(
     const varying = own
       .filter(([, tree]) => formulaIn(tree) !== undefined)
       .map(([label]) => label.toLowerCase())
-    const of = { name: service.name, inCatalog: catalogNamesOf(project.name, service) }
+    const of = { name: service.name, inCatalog: catalogNamesOf(loaded.project.name, service) }
     const entryPoints = textsOf(value.entryPoints)
     routers.push({
       ...{ section, of, entryPoints, named, guards, unknown, ofDomains, isOfDomain },
@@ -118,37 +110,14 @@ export async function routersOf(
 }
 
 /** Returns the objects of a service's labels, with the HTTP router that it gets if it declares none. */
-function objectsOf(service: LoadedService): readonly Labelled[] {
-  const labels = labelsOf(service)
-  const declared = declaredIn(readLabels(labels, NEWEST_RELEASE).config)
-  const isEnabled = labels.keys().some((label) => label.toLowerCase() === 'traefik.enable')
+function withDefaultRouter(service: LoadedService): readonly Labelled[] {
+  const declared = objectsOf(service)
+  const isEnabled = service.labels.keys().some((label) => label.toLowerCase() === 'traefik.enable')
   const http = declared.filter(({ section }) => section === 'http')
   const hasDefault =
     http.length > 0 ? http.every(({ kind }) => kind !== 'routers') : isEnabled && declared.length === 0
   const implied = { key: 'http.routers.', section: 'http', kind: 'routers', name: '', value: {} }
-  return [...declared, ...(hasDefault ? [implied] : [])].map((object) => ({ ...object, service }))
-}
-
-function labelsOf({ labels }: LoadedService): ReadonlyMap<string, string> {
-  return new Map([...labels].map(([label, { value }]) => [label, value]))
-}
-
-/** Replaces the chains that the project defines by their members. */
-function leavesOf(
-  names: readonly string[],
-  section: string,
-  byKey: ReadonlyMap<string, Declared>,
-  seen = new Set<string>(),
-): readonly string[] {
-  return names.flatMap((written) => {
-    const name = ownName(written)
-    const defined = byKey.get(`${section}.middlewares.${name}`)?.value
-    if (defined === undefined) return written
-    if (defined.chain === undefined) return name
-    // A chain `login` that has `login@docker` does not mean itself.
-    if (seen.has(name)) return name === written ? [] : written
-    return leavesOf(textsOf(objectAt(defined, 'chain').middlewares), section, byKey, seen.add(name))
-  })
+  return hasDefault ? [...declared, { ...implied, service }] : declared
 }
 
 function catalogNamesOf(project: string, service: LoadedService): readonly string[] {

@@ -1,6 +1,7 @@
+import { overridingDefinitions } from '../../../../../providers/projects/model/guard-definitions.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { versionOf } from '../../../../../providers/projects/model/record.ts'
-import { portsWithoutRoute } from '../../../../../providers/projects/schedule/guard-texts.ts'
+import { overriddenText, portsWithoutRoute } from '../../../../../providers/projects/schedule/guard-texts.ts'
 import { balancersIn } from '../../../../../providers/projects/spec/routes/route-labels.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { finding } from '../codes.ts'
@@ -38,6 +39,16 @@ export function closedPorts({ project }: ProjectFacts): readonly Finding[] {
     `${ports.map((each) => `"${each}"`).join(', ')} stays closed, because a later version had a middleware before it`,
   )
   return [finding('project-port-closed', { node: null, subject: project.name, ...texts })]
+}
+
+/** Reports a guard that is not as the files of the running version define it. */
+export function keptDefinitions({ project }: ProjectFacts): readonly Finding[] {
+  const { name, guards, wanted, rollout, current } = project
+  if (guards === undefined || wanted !== 'running' || rollout !== null) return []
+  const text = overriddenText(overridingDefinitions(guards, versionOf(project, current)?.shape))
+  if (text === null) return []
+  const texts = explained(`a guard of the project "${name}" differs from the files that run`, text)
+  return [finding('project-guard-kept', { node: null, subject: name, ...texts })]
 }
 
 function balancersOf(project: Project): Balancers {

@@ -5,64 +5,36 @@ import { formerGuardsOf } from '../../../../../agent/features/projects/backups/g
 import { SavedGuards } from '../../../../../agent/features/projects/domains/saved-guards.ts'
 import { closedPorts } from '../../../../../agent/features/projects/findings/rules/routes.ts'
 import { completingLoop } from '../../../../../agent/features/projects/ports/completing.ts'
-import type { RestoreCommand } from '../../../../../providers/projects/backups/restore/command.ts'
-import { restoredTogether } from '../../../../../providers/projects/backups/restore/groups-command.ts'
-import { judgeProbation } from '../../../../../providers/projects/groups/probation.ts'
-import type { Project } from '../../../../../providers/projects/model/project.ts'
-import { versionOf, without } from '../../../../../providers/projects/model/record.ts'
-import type { Version } from '../../../../../providers/projects/model/version.ts'
+import { without } from '../../../../../providers/projects/model/record.ts'
 import { routedModel } from '../../../../../providers/projects/runner/plan/routed-model.ts'
 import { idOf } from '../../../../../providers/projects/runner/plan/versions.ts'
 import { unguardedOnAbsent } from '../../../../../providers/projects/schedule/guard-texts.ts'
-import { contentOf } from '../../../../../providers/projects/schedule/versions.ts'
 import { otherSetUp } from '../../../../../providers/projects/spec/set-up.ts'
 import { until } from '../../../../until.ts'
 import { requestOf, withKey } from '../api/server.ts'
+import {
+  ADMIN,
+  crash,
+  fileOf,
+  lossesOf,
+  OPEN,
+  restored,
+  running,
+  SITE,
+  type Site,
+  service,
+  whole,
+} from './sites.ts'
 import { guardedSite } from './visitor.ts'
 
-type Site = Awaited<ReturnType<typeof guardedSite>>
-
-const service = (name: string, labels: readonly string[] = [], more = 'expose: [80]'): string => {
-  const all = labels.map((each) => (each.startsWith('traefik.') ? each : `traefik.http.${each}`))
-  return `  ${name}: { image: nginx, ${more}, labels: ${JSON.stringify(labels.length > 0 ? ['traefik.enable=true', ...all] : [])} }\n`
-}
-const fileOf = (...services: string[]): string => `services:\n${services.join('')}`
 const PASSWORD = 'middlewares.pw.basicauth.users=ann:hash'
-const SITE = ['routers.web.rule=Host(`a.test`)', 'services.web.loadbalancer.server.port=80']
-const ADMIN = ['routers.admin.rule=Host(`a.test`) && PathPrefix(`/admin`)', 'routers.admin.service=web']
-const OPEN = fileOf(service('web', SITE))
 const WITH_GUARD = OPEN + service('guard', [...ADMIN, 'routers.admin.middlewares=pw', PASSWORD])
-const whole = (middlewares: string, ...more: string[]) =>
-  fileOf(service('web', [...SITE, `routers.web.middlewares=${middlewares}`, ...more]))
 const PUBLISHED = fileOf(service('web', [], 'ports: ["8080:80"]'))
 const DOMAIN = { domains: { add: ['a.test=web:80'] } }
 const LOCKED = { domains: { add: ['a.test=web:80'], middlewares: ['login'], unpublish: true } }
-const running = ({ record }: Site): Version => versionOf(record(), record().current) as Version
 const portsOf = (site: Site): unknown => {
   const model = { services: { web: { ports: [{ target: 80, published: '8080' }] } } }
   return routedModel(model, 'shop', running(site).shape).services.web?.ports?.length
-}
-const lossesOf = async (site: Site, ...args: Parameters<Site['plan']>): Promise<string[]> =>
-  ((await site.plan(...args)).losses ?? []).map(({ message }) => message)
-
-async function crash(site: Site): Promise<void> {
-  const record = site.record()
-  for (const { node } of record.assignments)
-    await site.report(node, { probation: { version: Number(record.current), crash: 'it has exited' } })
-  const view = () => ({ ...site.context.clusterOf(), lasted: () => 10_000, cpu: new Map() })
-  await site.change(judgeProbation([record], view)[0] as Project)
-  await site.change({ probation: undefined })
-  await site.settle()
-}
-
-function restored(site: Site, saved: Project, formerGuards?: Project['guards']): Project {
-  const command = {
-    ...{ id: 'r', name: 'shop', by: 'ann', backup: { id: 'b' }, avoids: [], poolHosts: [] },
-    saved: { ...saved, node: 'n1', standby: null, items: [] },
-    content: contentOf(versionOf(saved, saved.current) as Version),
-  } as unknown as RestoreCommand
-  const restore = { project: 'shop', commands: [command], spared: [], former: [], formerGuards }
-  return restoredTogether(restore, site.context.clusterOf())[0] as Project
 }
 
 t.test('a login and a closed port outlive every way back', async (t) => {

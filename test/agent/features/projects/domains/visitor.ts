@@ -1,6 +1,9 @@
 import type { Test } from 'tap'
+import { GuardLabelsReader } from '../../../../../agent/features/projects/domains/guard-labels.ts'
 import { keptGuardsView } from '../../../../../agent/features/projects/domains/kept-guards.ts'
 import type { CatalogInstance } from '../../../../../discovery/catalog/types.ts'
+import { evaluate, NODE_NAME } from '../../../../../providers/compose/formula.ts'
+import { entriesOf, formulaIn } from '../../../../../providers/compose/values.ts'
 import { projectOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { versionOf } from '../../../../../providers/projects/model/record.ts'
@@ -8,10 +11,12 @@ import type { Version } from '../../../../../providers/projects/model/version.ts
 import { loadBundle } from '../../../../../providers/projects/spec/analyse.ts'
 import { routedFiles } from '../../../../../providers/projects/spec/routes/routed-files.ts'
 import { priorityOf } from '../../../../../providers/traefik/document/duplicates.ts'
+import { keptCalls } from '../../../../../providers/traefik/logins/kept-definitions.ts'
 import { CLOSED } from '../../../../../providers/traefik/logins/middlewares.ts'
 import { protect } from '../../../../../providers/traefik/logins/protect.ts'
 import { checkRule } from '../../../../../providers/traefik/rules/check.ts'
 import { parseRule, type RouterRule } from '../../../../../providers/traefik/rules/parse.ts'
+import { isGuard } from '../../../../../providers/traefik/syntax/guards.ts'
 import type { JsonObject } from '../../../../../providers/traefik/syntax/json.ts'
 import { NEWEST_RELEASE } from '../../../../../providers/traefik/syntax/schema.ts'
 import { decodeDocument } from '../../../../../providers/traefik/syntax/strict-decoder.ts'
@@ -37,27 +42,36 @@ export async function guardedSite(t: Test) {
     faultOfLogin: async () => null,
   })
   const kept = keptGuardsView(store)
+  const reader = new GuardLabelsReader({ store, log: { warn: t.fail } as never, onChange: () => {} })
   /** Returns the containers of a version; of the current one by default. */
   const containers = async (
     record: Project = site.record(),
     version = versionOf(record, record.current) as Version,
+    node = 'n1',
   ): Promise<CatalogInstance[]> => {
     const [project, bundle] = [projectOf(record), store.bundle(version.bundle)]
     if (bundle === null) throw new Error('the files are gone')
     const { services } = routedFiles(await loadBundle(bundle, project), version.shape.routing)
     return version.shape.services.map(({ name }) => {
-      const labels = [...(services.get(name)?.labels ?? [])].map(([label, { value }]) => [label, value])
+      const trees = entriesOf(services.get(name)?.tree, 'labels')
+      const labels = [...(services.get(name)?.labels ?? [])].map(([label, { value }]) => [
+        label,
+        evaluate([formulaIn(trees.get(label)) ?? value], { [NODE_NAME]: node }),
+      ])
       const own = {
         ...Object.fromEntries(labels),
         'constellation.project': record.name,
         'constellation.project.version': String(version.number),
         'constellation.calls.project': project,
+        ...(version.shape.byHost && { 'constellation.project.by-host': 'true' }),
         ...(record.partOf && { 'constellation.project.part-of': project }),
       }
       return instance({
         service: `${name}-${project}`,
         id: `${name}-${project}-${version.number}`,
         port: 80,
+        node,
+        nodeAddress: `10.0.0.${node.slice(1)}`,
         own,
       })
     })
@@ -65,16 +79,19 @@ export async function guardedSite(t: Test) {
   /** Returns the answer to a poll, and what Traefik would do with a request by it. */
   const polled = async (given?: readonly CatalogInstance[]) => {
     const records = [...store.projects.values.values()]
-    const catalog = new FakeCatalog(
-      given ?? (await Promise.all(records.map((each) => containers(each)))).flat(),
-    )
+    const instances = given ?? (await Promise.all(records.map((each) => containers(each)))).flat()
+    const catalog = new FakeCatalog(instances)
     const options = { entryPoints: [], domain: 'example.com', clusterMiddlewares: [...CLUSTER.keys()] }
     const document = viewOf(catalog, options).current()
     const facts = {
       ...{ document, node: 'n1', zone: undefined, services: catalog.byService(), cluster: CLUSTER },
       ...{ bindings: new Map(), silent: new Set<string>(), options: {}, isOnHostNetwork: true },
     }
-    const protection = protect({ ...facts, kept: kept() })
+    const inForce = () => ({ kept: kept(), guardLabels: reader.current() })
+    // An agent answers again once it has read the labels that the first answer has asked for.
+    protect({ ...facts, ...inForce() })
+    await reader.settled()
+    const protection = protect({ ...facts, ...inForce() })
     const routes = { tag: '', value: protection.objects }
     const body = JSON.parse(String(bodyWith(document.body, { routes, certificates: null })))
     const [error] = decodeDocument(body, { release: NEWEST_RELEASE }).errors
@@ -82,8 +99,16 @@ export async function guardedSite(t: Test) {
     return {
       body,
       protection,
+      keptCalls: instances.flatMap(({ service }) => keptCalls(service.labels ?? {}, 'n1', inForce())),
       isAsWritten: JSON.stringify(protection.objects) === JSON.stringify(protect(facts).objects),
       ways: (...urls: string[]): string[] => urls.map((url) => wayOf(body.http.routers ?? {}, url)),
+      /** Returns the definitions of the guards that a request passes, or its way if that has no middlewares. */
+      guards(url: string): readonly (JsonObject | string)[] {
+        const names = wayOf(body.http.routers ?? {}, url).split(',')
+        return names
+          .map((name) => body.http.middlewares?.[name] ?? name)
+          .filter((each) => (typeof each === 'string' ? each !== 'open' : isGuard(each)))
+      },
     }
   }
   return {
