@@ -1,7 +1,7 @@
 import type { RunContext } from '../../../schedules/task-runner.ts'
 import { forwardingOf } from '../../model/ports/wishes.ts'
 import type { Project } from '../../model/project.ts'
-import { declaredBundleOf, without } from '../../model/record.ts'
+import { declaredBundleOf } from '../../model/record.ts'
 import type { Version } from '../../model/version.ts'
 import { refused } from '../../schedule/placement-change.ts'
 import type { BackupHost } from '../backup-host.ts'
@@ -33,9 +33,7 @@ export async function spoolManifest(
     ...{ ...contents, placement, healthyWithinMs, bundle },
     ...forwardingOf(record),
     ...(policy && { policy: savedPolicyOf(store, policy) }),
-    ...(main.declared && {
-      declared: { ...without(main.declared, 'bundle'), ...(declared && { bundle: declared }) },
-    }),
+    ...(main.declared && { declared: savedSettings(main.declared, declared) }),
     ...(main.autoUpdate && { autoUpdate: main.autoUpdate.window }),
     ...(main.guards && { guards: main.guards }),
     ...(folders && { folders }),
@@ -52,6 +50,14 @@ export async function spoolManifest(
       Buffer.from(base64, 'base64'),
       isExecutable ? 0o700 : 0o600,
     )
+}
+
+/** Replaces the name of the bundle, which means nothing to another cluster, by its files if no version has them. */
+function savedSettings(
+  { bundle: _, ...settings }: NonNullable<Project['declared']>,
+  bundle: BackupManifest['bundle'] | null,
+): NonNullable<BackupManifest['declared']> {
+  return { ...settings, ...(bundle && { bundle }) }
 }
 
 /** Spools the images that no registry has, and first fetches them if this host lacks them. @throws ProjectError, DockerError */
