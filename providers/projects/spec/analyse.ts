@@ -8,6 +8,7 @@ import { excessOf, flawOf, SHIP_LESS } from './bounds.ts'
 import { type BuildableImages, buildableImages } from './builds.ts'
 import { HostPreview } from './by-host/preview.ts'
 import { byHostOf, checkSameOnAllHosts } from './by-host/uses.ts'
+import { checkChoices } from './checks/choices.ts'
 import { type CheckTimes, checkTimesOf } from './checks/health.ts'
 import { checkKeys } from './checks/keys.ts'
 import { checkLabels } from './checks/labels.ts'
@@ -123,6 +124,7 @@ async function meaningOf(
   for (const error of loaded.errors) refuse(error, remarks)
   checkOwnKey(loaded.project.root, remarks)
   checkKeys(loaded, remarks)
+  checkChoices(loaded, remarks)
   noteUnreadInBundle(
     bundle.files.map(({ path }) => shipped.pathTo(path)),
     (path) => String(shipped.bytes(path)),

@@ -97,6 +97,11 @@ const DURATION: ValueForm = [/^[-+]?(0|([\d.]+([nuµμm]?s|[mhdw]))+)$/, 'a dura
 const BYTES: ValueForm = [/^(-1|[\d.]+(e\+?\d+)? ?([kmgtp]i?)?b?)$/i, 'a size such as 512m or 2g']
 const SWITCH: ValueForm = [/^(true|false|yes|no|y|n|on|off)$/i, 'true or false']
 const NUMBER: ValueForm = [/^[-+]?[\d._]+$/, 'a number, with a dot for a fraction']
+/** Compose finds these words anywhere in the value. */
+const PULL_POLICY: ValueForm = [
+  /always|never|build|if_not_present|missing|refresh|daily|weekly|every_(\d+[wdhms])+/,
+  'always, missing, never or build',
+]
 
 const VALUES_IN_SERVICE: readonly (readonly [places: string, form: ValueForm])[] = [
   ['stop_grace_period healthcheck/start_period healthcheck/start_interval', DURATION],
@@ -107,9 +112,17 @@ const VALUES_IN_SERVICE: readonly (readonly [places: string, form: ValueForm])[]
   ['depends_on/*/condition', oneOf('service_started service_healthy service_completed_successfully')],
   ['deploy/update_config/order deploy/rollback_config/order', oneOf('start-first stop-first')],
   ['cgroup', oneOf('host private')],
+  ['attach healthcheck/disable depends_on/*/required depends_on/*/restart env_file/required', SWITCH],
+  ['volumes/read_only volumes/bind/create_host_path volumes/volume/nocopy', SWITCH],
+  ['volumes/bind/selinux', oneOf('z Z')],
+  ['volumes/bind/recursive', oneOf('enabled disabled writable readonly')],
+  ['pull_policy', PULL_POLICY],
 ]
 
 /** The forms of single values, by their places. */
-export const VALUES: ReadonlyMap<string, ValueForm> = new Map(
-  VALUES_IN_SERVICE.flatMap(([places, form]) => inService(places).map((place) => [place, form] as const)),
-)
+export const VALUES: ReadonlyMap<string, ValueForm> = new Map([
+  ...VALUES_IN_SERVICE.flatMap(([places, form]) => inService(places).map((place) => [place, form] as const)),
+  ...words('internal attachable enable_ipv4 enable_ipv6').map(
+    (key) => [`networks/*/${key}`, SWITCH] as const,
+  ),
+])

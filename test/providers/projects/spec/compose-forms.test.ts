@@ -31,6 +31,40 @@ const WRONG: readonly (readonly [yaml: string, refusal: RegExp])[] = [
   [web([], 'volumes: { data: { extrenal: true } }'), /:4: .*did you mean "external"/],
   [web([], 'volumes: { data: /srv/data }'), /:4: .*"key: value"/],
   [web([], 'networks: { a: { subnet: 10.0.0.0/24 } }'), /:4: the key "subnet" is unknown/],
+  [web(['pull_policy: newer']), /:4: .*always, missing, never or build/],
+  [web(['healthcheck: { disable: nope }']), /:4: .*true or false/],
+  [
+    web(['depends_on: { db: { condition: service_started, restart: always } }'], db('')),
+    /:4: .*true or false/,
+  ],
+  [web(['volumes: [{ type: bind, source: /a, target: /a, read_only: ro }]']), /:4: .*true or false/],
+  [web(['volumes: [{ type: bind, source: /a, target: /a, bind: { selinux: x } }]']), /:4: .*one of z, Z/],
+  [
+    web(['volumes: [{ type: bind, source: /a, target: /a, bind: { recursive: x } }]']),
+    /:4: .*one of enabled/,
+  ],
+  [web([], 'networks: { default: { internal: private } }'), /:4: .*true or false/],
+]
+/** Lines with a place for a word, the words that work there, and some that do not. */
+const CHOICES: readonly (readonly [line: string, right: string, wrong: string])[] = [
+  [
+    'restart: "@"',
+    'no always unless-stopped on-failure on-failure:5 any none',
+    'never Always unless_stopped always:3 on-failure:x',
+  ],
+  ['deploy: { restart_policy: { condition: "@" } }', 'none any on-failure', 'on_failure'],
+  ['stop_signal: "@"', 'SIGINT quit SIGRTMIN+3 WINCH SIGPWR 9', 'SIGFOO 0'],
+  ['cap_add: [CHOWN, "@"]', 'ALL net_admin CAP_SYS_PTRACE', 'NET-ADMIN CAP_ALL'],
+  ['cap_drop: ["@"]', 'all MKNOD', 'NETRAW'],
+  ['ipc: "@"', 'host shareable none private', 'shared'],
+  ['pid: "@"', 'host', 'true'],
+  ['uts: "@"', 'host', 'own'],
+  ['isolation: "@"', 'default', 'hyperv'],
+  ['ports: [{ target: 80, mode: "@" }]', 'host ingress', 'local'],
+  ['volumes: ["/a:/a:@"]', 'ro rw,Z ro,rslave cached', 'readonly r0 RO ro,shard'],
+  ['volumes: [{ type: bind, source: /a, target: /a, bind: { propagation: "@" } }]', 'rshared slave', 'share'],
+  ['devices: [{ source: /dev/null, target: /dev/a, permissions: "@" }]', 'rw rwm', 'ro'],
+  ['logging: { options: { mode: "@" } }', 'non-blocking', 'nonblocking'],
 ]
 const RIGHT = web(
   [
@@ -57,6 +91,29 @@ const RIGHT = web(
 t.test('the plan refuses what Compose would reject on a host', async (t) => {
   for (const [yaml, refusal] of WRONG) t.match((await read(bundleOf(yaml))).refusals, [refusal], yaml)
   t.same((await read(bundleOf(RIGHT))).refusals, [])
+})
+
+t.test('a word that Docker does not know is refused, and never quoted', async (t) => {
+  const refusalsOf = async (line: string, word: string): Promise<readonly string[]> => {
+    const yaml = web([line.replace('@', () => '$'.concat('{WORD}'))])
+    return (await read({ ...bundleOf(yaml), variables: { WORD: word } })).refusals
+  }
+  for (const [line, right, wrong] of CHOICES) {
+    for (const word of right.split(' ')) t.same(await refusalsOf(line, word), [], `${line} ${word}`)
+    for (const word of [...wrong.split(' '), 'hunter2'])
+      t.match(
+        await refusalsOf(line, word),
+        [/^(?!.*hunter2).*:4: Docker does not know .*write /s],
+        `${line} ${word}`,
+      )
+  }
+  t.same(await refusalsOf('restart: "@"', ''), [], 'an empty value is the default')
+  t.match((await read(bundleOf(web(['ulimits: { nofiles: 1 }'])))).refusals, [/:4: .*name in "ulimits"/])
+  t.same(
+    (await read(bundleOf(web([], db('profiles: [off], restart: never'))))).refusals,
+    [],
+    'it does not run',
+  )
 })
 
 t.test('Compose agrees with these examples', { skip }, async (t) => {
