@@ -70,6 +70,16 @@ export const DataAccount = Type.Object({
   project: Type.String(),
   places: Type.Array(DataPlaceEntry),
   silent: { ...Names, description: 'The hosts that did not answer, or run a release before 0.8.0' },
+  silences: Type.Optional(
+    Type.Array(
+      Type.Object({
+        node: Type.String(),
+        cause: Type.Enum(['away', 'old-release', 'error']),
+        error: Type.Optional(text('Only for a caller with project:write')),
+      }),
+      { description: 'Why each of those hosts has not told what it has' },
+    ),
+  ),
   withTrash: Type.Optional({ ...Names, description: 'The hosts that have a trash. Others delete at once' }),
   mayBeStale,
 })

@@ -1,3 +1,4 @@
+import { isUnknownReport } from '../../../../discovery/mesh/reports.ts'
 import type { AccountEntry, Inventory } from '../../../../providers/projects/data/account/account.ts'
 import type { DeletionOrder } from '../../../../providers/projects/data/account/deletion.ts'
 import type { Intent } from '../../../../providers/projects/data/account/users.ts'
@@ -46,6 +47,16 @@ export interface Inventories {
   readonly inventories: readonly Inventory[]
   /** The hosts that are away, cannot tell, or run a release before 0.8.0. */
   readonly silent: readonly string[]
+  /** For each of them, which of these it is. */
+  readonly silences?: readonly Silence[]
+}
+
+/** Why a host has not told what it has. */
+export interface Silence {
+  readonly node: string
+  readonly cause: 'away' | 'old-release' | 'error'
+  /** With `error`: its message, which may name other projects. */
+  readonly error?: string
 }
 
 export const ACCOUNT_REPORT = 'project-account'
@@ -67,17 +78,17 @@ export class AccountHosts {
     isMeasured: boolean,
     signal: AbortSignal,
   ): Promise<Inventories> {
-    const { found, silent } = await this.#askAll<Inventory>(
+    const { found, silences } = await this.#askAll<Inventory>(
       { kind: 'inventory', records, isMeasured },
       signal,
     )
-    return { inventories: found, silent }
+    return { inventories: found, silent: silences.map(({ node }) => node), silences }
   }
 
   /** Asks the same hosts which projects have something in their trash. Never rejects. */
   async projectsInTrash(signal: AbortSignal): Promise<{ projects: string[]; silent: string[] }> {
-    const { found, silent } = await this.#askAll<string>({ kind: 'trash' }, signal)
-    return { projects: [...new Set(found)].sort(), silent }
+    const { found, silences } = await this.#askAll<string>({ kind: 'trash' }, signal)
+    return { projects: [...new Set(found)].sort(), silent: silences.map(({ node }) => node) }
   }
 
   /** Has a host delete an entry of its trash for good. @throws ProjectError `PRJ_REFUSED` */
@@ -142,15 +153,15 @@ export class AccountHosts {
   async #askAll<Item>(
     question: AccountQuestion,
     signal: AbortSignal,
-  ): Promise<{ found: Item[]; silent: string[] }> {
+  ): Promise<{ found: Item[]; silences: Silence[] }> {
     const members = this.#host.membership.members().filter(({ meta }) => RUNS_PROJECTS in meta)
     const nodes = [...new Set([...members.map(({ name }) => name), ...this.#host.projectHosts()])].sort()
     const answers = await Promise.all(
-      nodes.map((node) => this.#ask(node, question, ASK_MS, signal).catch(() => null)),
+      nodes.map((node) => this.#ask(node, question, ASK_MS, signal).catch((error: unknown) => error)),
     )
     return {
       found: answers.flatMap((answer) => (Array.isArray(answer) ? (answer as Item[]) : [])),
-      silent: nodes.filter((_, at) => !Array.isArray(answers[at])),
+      silences: nodes.flatMap((node, at) => (Array.isArray(answers[at]) ? [] : silenceOf(node, answers[at]))),
     }
   }
 
@@ -169,4 +180,12 @@ export class AccountHosts {
       throw new ProjectError('PRJ_REFUSED', `${node}: ${messageOf(cause)}`, { cause })
     })
   }
+}
+
+/** @param answer the error of `#ask`, which has a cause if the host was asked, or the null of a release that lacks the question */
+function silenceOf(node: string, answer: unknown): Silence {
+  if (!(answer instanceof Error) || isUnknownReport(answer)) return { node, cause: 'old-release' }
+  return answer.cause === undefined
+    ? { node, cause: 'away' }
+    : { node, cause: 'error', error: messageOf(answer.cause) }
 }

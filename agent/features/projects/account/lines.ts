@@ -3,6 +3,7 @@ import { contentsLines } from '../../../../providers/projects/data/account/summa
 import { placeText } from '../../../../providers/projects/data/places.ts'
 import { isGeneratedName } from '../../../../providers/projects/model/data-keys.ts'
 import { sizeText } from '../../../../runtime/text.ts'
+import { visible } from '../../../../runtime/visible-text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { paragraphs, renderTable, section } from '../../../cli/table.ts'
 import type { DataAccount } from './answers.ts'
@@ -13,7 +14,7 @@ const BELOW = ' '.repeat(12)
 
 /** Describes the account of a project for people. */
 export function accountLines(account: DataAccount): readonly string[] {
-  const { project, silent } = account
+  const { project } = account
   const places = account.places.filter(({ state }) => state !== 'trash')
   const rows = places.map((each) => [
     each.id,
@@ -47,7 +48,7 @@ export function accountLines(account: DataAccount): readonly string[] {
       rows,
       `no host that answers has data of ${project}${places.length < account.places.length ? ' outside of the trash' : ''}`,
     ),
-    [...remarks, ...silentLines(silent), ...offer],
+    [...remarks, ...silentLines(account), ...offer],
     trashTable(account),
   ])
 }
@@ -90,8 +91,21 @@ export function keptSection(project: string, places: readonly AccountEntry[]): r
   )
 }
 
-export function silentLines(silent: readonly string[]): readonly string[] {
-  return silent.map((node) => `${node} did not answer, or runs a release before 0.8.0, so it may have more.`)
+/** Says of each host that has not told what it has why that is. */
+export function silentLines({
+  silent,
+  silences,
+  mayBeStale,
+}: Pick<DataAccount, 'silent' | 'silences' | 'mayBeStale'>): readonly string[] {
+  const lines = silent.map((node) => {
+    const { cause, error } = silences?.find((each) => each.node === node) ?? {}
+    if (cause === 'away') return `${node} is away, so it may have more.`
+    if (cause === 'old-release') return `${node} runs a release before 0.8.0, so it may have more.`
+    return `${node} did not answer${error ? ` (${visible(error)})` : ''}, so it may have more.`
+  })
+  return mayBeStale && lines.length > 0
+    ? [...lines, 'This host has no quorum; `constellation status` says what brings it back.']
+    : lines
 }
 
 /** Tells whether `--delete replaced` deletes a place. Unsent writes and somebody's data are deleted only by their id. */

@@ -12,6 +12,7 @@ import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { DataDeletion } from '../../../../providers/projects/schedule/commands.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import type { ProjectsContext } from '../api/context.ts'
+import type { Silence } from './hosts.ts'
 
 type AccountContext = Pick<ProjectsContext, 'store' | 'accounts' | 'clusterOf'>
 
@@ -19,6 +20,7 @@ type AccountContext = Pick<ProjectsContext, 'store' | 'accounts' | 'clusterOf'>
 export interface Account {
   readonly places: readonly AccountEntry[]
   readonly silent: readonly string[]
+  readonly silences: readonly Silence[]
   /** The hosts that have answered, and do not delete at once. */
   readonly withTrash: readonly string[]
   readonly evidence: readonly Evidence[]
@@ -35,7 +37,7 @@ export async function takeAccount(
     ...store.formerGroups.values.values().filter((each) => each.project === project),
   ]
   const names = [...new Set([project, ...groups.map(({ name }) => name)])]
-  const { inventories, silent } = await accounts.inventories(names, isMeasured, signal)
+  const { inventories, silent, silences = [] } = await accounts.inventories(names, isMeasured, signal)
   // A host with a trash adds the groups of which it has recovered data.
   const added = inventories.flatMap(({ record, trash }) => (trash ? record : []))
   const evidence = [...new Set([...names, ...added])].map(
@@ -51,7 +53,7 @@ export async function takeAccount(
   )
   const places = withTrashOf(onceEach(evidence.flatMap(accountOf)), inventories)
   const withTrash = [...new Set(inventories.flatMap(({ node, trash }) => (trash ? node : [])))]
-  return { places, silent, withTrash, evidence }
+  return { places, silent, silences, withTrash, evidence }
 }
 
 /** Keeps the places that cannot go to the trash, and adds the entries of the trash, the latest first. */

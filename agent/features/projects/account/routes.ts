@@ -32,12 +32,18 @@ export function addAccountRoutes(routes: Routes, context: ProjectsContext): void
         isMeasured: firstParam(request.query, 'sizes') !== 'false',
         signal: clientSignal(reply),
       }
-      const { places, silent, withTrash } = await (await operations()).takeAccount(context, project, options)
+      const { places, silent, silences, withTrash } = await (await operations()).takeAccount(
+        context,
+        project,
+        options,
+      )
       const sharers = (await operations()).sharersOf(context, project)
+      const mayWrite = knownCaller(request).may('project:write')
       return withoutVolumeOwners(request, sharers, {
         project,
-        places: knownCaller(request).may('project:write') ? [...places] : places.map(withoutFileNames),
+        places: mayWrite ? [...places] : places.map(withoutFileNames),
         silent: [...silent],
+        silences: silences.map(({ error, ...each }) => ({ ...each, ...(mayWrite && error && { error }) })),
         withTrash: [...withTrash],
         mayBeStale,
       })

@@ -178,7 +178,7 @@ export async function runRemove(io: CliIo, name: string, options: ProjectRemoveO
             account.places.filter((each) => !doomed.includes(each) && each.state !== 'trash'),
             (each) => each.sparedBecause,
           ),
-          ...silentLines(account.silent),
+          ...silentLines(account),
         ]
       : dataLines(detail, volumes ? 'Deletes' : 'Keeps')
   const unreadable = unreadableWarning(detail.backups?.tasks ?? [])

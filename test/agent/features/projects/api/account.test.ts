@@ -1,6 +1,8 @@
 import t, { type Test } from 'tap'
 import { Check } from 'typebox/value'
 import { DataAccount } from '../../../../../agent/features/projects/account/answers.ts'
+import { AccountHosts } from '../../../../../agent/features/projects/account/hosts.ts'
+import { silentLines } from '../../../../../agent/features/projects/account/lines.ts'
 import { takeAccount } from '../../../../../agent/features/projects/account/operations.ts'
 import type { FoundPlace } from '../../../../../providers/projects/data/account/account.ts'
 import { safety } from '../../../../safety.ts'
@@ -54,6 +56,31 @@ t.test('only those who may list the files of a project see their names', async (
   t.same(await seenBy(server.root), contents)
   const operator = await (await peopleOf(server))('project shop operate')
   t.same(await seenBy(operator), { modifiedAt: null, nameCount: 1 })
+})
+
+t.test('each host that has not answered is named with its own cause', async (t) => {
+  const errors: Record<string, string> = { old: 'this node makes no such report', failing: 'no leader' }
+  const members = ['gone', 'old', 'failing', 'sound'].map((name) => ({
+    ...{ name, id: name, meta: {} },
+    status: name === 'gone' ? 'failed' : 'alive',
+  }))
+  const hosts = new AccountHosts({
+    membership: { members: () => members },
+    projectHosts: () => members.map(({ name }) => name),
+    reports: { ask: async (id: string) => (errors[id] ? Promise.reject(new Error(errors[id])) : []) },
+  } as never)
+  const server = await projectServer(t)
+  server.world.account = await hosts.inventories(['shop'], false, new AbortController().signal)
+  const seenBy = async (caller: typeof server.root): Promise<DataAccount> =>
+    (await caller('GET /api/v1/projects/shop/data')).json()
+  t.same(silentLines({ ...(await seenBy(server.root)), mayBeStale: true }), [
+    'failing did not answer (no leader), so it may have more.',
+    'gone is away, so it may have more.',
+    'old runs a release before 0.8.0, so it may have more.',
+    'This host has no quorum; `constellation status` says what brings it back.',
+  ])
+  const reader = await (await peopleOf(server))('project shop read')
+  t.equal(silentLines(await seenBy(reader))[0], 'failing did not answer, so it may have more.')
 })
 
 t.test('a volume that two groups name is listed once, for the group that needs it most', async (t) => {
