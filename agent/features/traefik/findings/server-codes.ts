@@ -29,7 +29,7 @@ export const SERVER_CODES = {
     dependsOn: [...HOST_AWAY, 'tunnel-broken', 'reach-busy', 'address-flapping'],
     ofAll: 'fails its visitors',
     meaning:
-      'A copy counts as usable and takes connections, but does not answer `HEAD /` within 4 s. An answer of 500, 502, 503 or 504, or a closed connection, is a warning. A copy with an HTTP check gets only a warning, and only for the wait. Only `status` and `doctor` try that.',
+      'A copy counts as usable and takes connections, but does not answer `HEAD /` within 4 s. An answer of 500 or more, except 501, or a closed connection, is a warning. A copy with an HTTP check gets only a warning, and only for the wait. Only `status` and `doctor` try that.',
     remedy:
       'Read the log of that copy, and restart it if it hangs. With a health check, such as the label `constellation.check.http=/`, it gets no visitors while it fails.',
   },

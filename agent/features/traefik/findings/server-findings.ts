@@ -3,6 +3,7 @@ import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { mayConnect } from '../../../../providers/reach/wishes.ts'
 import type { Contribution } from '../../../../providers/traefik/instance/contribution.ts'
 import { type DocumentPart, perPart } from '../../../../providers/traefik/parts/part.ts'
+import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { Collector } from '../../../../runtime/immutable-map.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import { listed } from '../../../../runtime/words.ts'
@@ -16,7 +17,8 @@ import { type Server, type ServerProbeOutcome, visit } from './server-probe.ts'
 /** The other nodes wait 6 s for the probes of this one. */
 const VISIT_MS = 4000
 const SERVERS_MAX = 128
-const FAILED = [500, 502, 503, 504]
+/** The status of a server that takes only other methods, such as the receiver of a webhook. */
+const NO_GET = 501
 
 /** Services whose routes have no server because somebody has removed or taken out every copy. Failed copies are findings of their own. */
 export function emptyRouteFindings(contributions: readonly Contribution[]): readonly Finding[] {
@@ -74,15 +76,25 @@ export function serversOf(copy: Contribution): readonly Server[] {
   const all = [...copy.servers].flatMap(([key, servers]) =>
     key.startsWith('udp.') ? [] : servers.map(({ url, address }) => String(url ?? `tcp://${address}`)),
   )
+  const path = new Set(all).size === 1 && pathOf(copy)
   return [...new Set(all)].flatMap((url) => {
     const [, scheme, place = '', port] = /^(\w+):\/\/(.*:(\d+))$/.exec(url) ?? []
     const site = scheme === 'http' ? (name ?? place) : null
     // The first port of a tunnel never leads to another copy.
     const tunnel = copy.instance.service.tunnels?.find(({ address }) => place.startsWith(`${address}:`))
-    if (tunnel !== undefined) return site === null ? [] : { host: tunnel.address, port: tunnel.port, site }
+    if (tunnel !== undefined)
+      return site === null ? [] : { host: tunnel.address, port: tunnel.port, site, ...path }
     if (port === undefined || place !== formatHostPort({ host, port: Number(port) })) return []
-    return { host, port: Number(port), site }
+    return { host, port: Number(port), site, ...path }
   })
+}
+
+/** Returns the path that visitors ask for, if no router leads to `/`. A middleware may change the path, or keep people from it. */
+function pathOf({ declared }: Contribution): Pick<Server, 'path'> {
+  const routers = declared.filter(({ section, kind }) => section === 'http' && kind === 'routers')
+  const paths = routers.map(({ value }) => (value.middlewares ? '' : scopeOf(String(value.rule)).path))
+  const [path] = paths.sort((a, b) => a.length - b.length)
+  return path ? { path } : {}
 }
 
 /** What a visit from the node `from` says about a copy. */
@@ -95,7 +107,7 @@ export function visitFindings(
   const { node, service, checks } = instance
   const about = { node: node.record.name, service: service.name, subject: `${service.id}:${server.port}` }
   const who = `"${service.name}" on ${about.node}`
-  const at = formatHostPort(server)
+  const [at, path] = [formatHostPort(server), server.path ?? '/']
   if (outcome.kind === 'unreachable')
     return [
       finding('server-unreachable', {
@@ -113,9 +125,10 @@ export function visitFindings(
   if (isChecked) return []
   // A server may do this on purpose to a path or a method that it does not serve.
   if (outcome.kind === 'closed')
-    return failing('warn', 'does not answer', `${at} closes the connection after HEAD /`)
-  if (!FAILED.includes(outcome.status ?? 0)) return []
-  return failing('warn', 'answers with an error', `${at} answers ${outcome.status} to HEAD /`)
+    return failing('warn', 'does not answer', `${at} closes the connection after HEAD ${path}`)
+  const { status, method } = outcome
+  if (status === null || status < 500 || status === NO_GET) return []
+  return failing('warn', 'answers with an error', `${at} answers ${status} to ${method} ${path}`)
 }
 
 /**

@@ -5,7 +5,11 @@ import type { HostPort } from '../../../../discovery/host-port.ts'
 export interface Server extends HostPort {
   /** The name under which visitors ask for it; null if it does not speak plain HTTP, so that only a connection is tried. */
   readonly site: string | null
+  /** What is asked for. Default `/`. */
+  readonly path?: string
 }
+
+type Method = 'HEAD' | 'GET'
 
 /** How a server has treated one visitor. */
 export type ServerProbeOutcome =
@@ -14,7 +18,7 @@ export type ServerProbeOutcome =
   /** It has taken the request and ended the connection. */
   | { readonly kind: 'closed' }
   /** `status` is null if nothing was asked, or if the answer was not HTTP. */
-  | { readonly kind: 'answered'; readonly status: number | null }
+  | { readonly kind: 'answered'; readonly status: number | null; readonly method: Method }
 
 const REASONS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused',
@@ -22,8 +26,24 @@ const REASONS: Readonly<Record<string, string>> = {
   ENETUNREACH: 'no route',
 }
 
-/** Connects, asks for `HEAD /`, and reads the status. Never rejects. */
-export function visit({ host, port, site }: Server, timeoutMs: number): Promise<ServerProbeOutcome> {
+/** These say nothing about what a visitor gets. */
+const NO_HEAD = [405, 501]
+
+/** Connects, asks with `HEAD`, or with `GET` if the server lacks that method, and reads the status. Never rejects. */
+export async function visit(server: Server, timeoutMs: number): Promise<ServerProbeOutcome> {
+  const untilMs = performance.now() + timeoutMs
+  const first = await ask(server, 'HEAD', timeoutMs)
+  if (first.kind !== 'answered' || !NO_HEAD.includes(first.status ?? 0)) return first
+  const second = await ask(server, 'GET', Math.max(1, untilMs - performance.now()))
+  // The server has just answered, and the second request had only the rest of the time.
+  return second.kind === 'answered' ? second : first
+}
+
+function ask(
+  { host, port, site, path = '/' }: Server,
+  method: Method,
+  timeoutMs: number,
+): Promise<ServerProbeOutcome> {
   return new Promise((resolve) => {
     const socket = connect({ host, port })
     let isConnected = false
@@ -43,14 +63,14 @@ export function visit({ host, port, site }: Server, timeoutMs: number): Promise<
     socket.on('end', () => fail('closed', { kind: 'closed' }))
     socket.on('data', (chunk: Buffer) => {
       const [, status] = /^HTTP\/1\.\d (\d{3})/.exec(chunk.toString('latin1', 0, 12)) ?? []
-      end({ kind: 'answered', status: status === undefined ? null : Number(status) })
+      end({ kind: 'answered', status: status === undefined ? null : Number(status), method })
     })
     socket.on('connect', () => {
       isConnected = true
-      if (site === null) end({ kind: 'answered', status: null })
+      if (site === null) end({ kind: 'answered', status: null, method })
       else
         socket.write(
-          `HEAD / HTTP/1.1\r\nHost: ${site}\r\nUser-Agent: constellation\r\nConnection: close\r\n\r\n`,
+          `${method} ${path} HTTP/1.1\r\nHost: ${site}\r\nUser-Agent: constellation\r\nConnection: close\r\n\r\n`,
         )
     })
   })

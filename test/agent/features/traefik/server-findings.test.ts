@@ -91,8 +91,26 @@ t.test('any other answer will do, and it is asked for as a visitor would', async
   for (const status of [200, 302, 404, 501]) {
     const { port, requests } = await server(t, answering(status))
     t.same(await probed([copy({ port })]), [])
-    t.match(requests, [/^HEAD \/ HTTP\/1\.1\r\nHost: www\.example\.com\r\n/])
+    t.match(requests, [
+      /^HEAD \/ HTTP\/1\.1\r\nHost: www\.example\.com\r\n/,
+      ...(status === 501 ? [/^GET \/ /] : []),
+    ])
   }
+})
+
+t.test('an error is also found in a server without HEAD, and in one that has only a path', async (t) => {
+  for (const status of [405, 501]) {
+    const { port, requests } = await server(t, (socket) =>
+      answering(requests.length === 1 ? status : 500)(socket),
+    )
+    t.match(await probed([copy({ port })]), [/^warn server-failing .*answers 500 to GET \/$/])
+  }
+  const { port } = await server(t, answering(507))
+  const api = { 'traefik.http.routers.web.rule': 'Host(`www.example.com`) && PathPrefix(`/api`)' }
+  t.match(await probed([copy({ port }, api)]), [/answers 507 to HEAD \/api$/])
+  t.match(await probed([copy({ port }, { ...api, 'traefik.http.routers.web.middlewares': 'strip@file' })]), [
+    /HEAD \/$/,
+  ])
 })
 
 t.test('no request goes to what Traefik on this host would not send plain HTTP to', async (t) => {
