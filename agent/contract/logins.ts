@@ -11,6 +11,8 @@ export interface LoginViews {
     isOnHostNetwork: boolean,
     hasPingPort: boolean,
   ): Additions['routes']
+  /** The objects of the section `http` that replace or join those of a document for a Traefik on this host, by kind and name. */
+  protectedObjects(document: Pick<TraefikDocument, 'parts' | 'objects'>): Readonly<Record<string, JsonObject>>
   faults(): Promise<readonly RouteFault[]>
   survey(project: string, signal: AbortSignal): Promise<LoginSurvey>
 }

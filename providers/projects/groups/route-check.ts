@@ -81,7 +81,7 @@ export function judgeRoutes(records: readonly Project[], viewOf: ViewOfGroup): r
   const urls = open.map(({ url }) => url)
   const failing = open.filter(({ state }) => state === 'fails')
   if (disturbance !== undefined || failing[0] === undefined)
-    return noting({ ...bare, urls, hindrance: disturbance ?? 'no Traefik answers' })
+    return noting({ ...bare, urls, hindrance: disturbance ?? whyUnknown(open) })
   const noted = { ...bare, urls, fault: `${failing[0].url} ${failing[0].fault}` }
   if (check.isOver) return noting(noted)
   const overdue = failing.filter(({ url }) => hasFailedThroughout(url, main, visit, cluster))
@@ -95,6 +95,11 @@ export function judgeRoutes(records: readonly Project[], viewOf: ViewOfGroup): r
     { url: worst.url, reason, isNew: isNew(worst) },
     cluster,
   )
+}
+
+function whyUnknown(routes: readonly RouteResult[]): string {
+  const unreached = routes.find(({ fault }) => fault !== undefined)
+  return unreached ? `${unreached.url} ${unreached.fault}` : 'no Traefik answers'
 }
 
 /** The last visit must have begun after the limit, so that a route which recovers just in time passes. */
@@ -132,7 +137,7 @@ function checkAfter(
   }
 }
 
-/** Returns the routes that are still to answer. A route that the update has removed or put behind a login never will. */
+/** Returns the routes that are still to answer. One that the update has removed never will, nor one that can no longer be checked. */
 function openRoutes(
   { urls }: RouteCheck,
   { routes }: LatestVisit,

@@ -7,13 +7,14 @@ const STALE_MS = 45_000
 export interface RouteResult {
   readonly url: string
   /**
+   * Where a middleware answers in place of the application, the servers behind it stand for Traefik.
    * - `answers`: a Traefik has returned a status below 500.
-   * - `guarded`: a login answers in place of the application, or the route is closed.
+   * - `guarded`: a login answers or the route is closed, and only Traefik can ask the servers.
    * - `fails`: a Traefik that works has returned 500 or more, or nothing in time, and no other has got an answer.
-   * - `unknown`: no Traefik takes the request.
+   * - `unknown`: no Traefik takes the request, or its host does not reach the servers.
    */
   readonly state: 'answers' | 'guarded' | 'fails' | 'unknown'
-  /** With `fails`: the rest of a sentence that begins with the URL, such as `answers 502`. */
+  /** With `fails`, and with `unknown` if the servers are the cause: the rest of a sentence that begins with the URL, such as `answers 502`. */
   readonly fault?: string
 }
 

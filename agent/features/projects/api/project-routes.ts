@@ -121,14 +121,14 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
     summary: 'Ask for each URL of a project through a Traefik, and tell which do not answer.',
     responses: { 200: { description: 'OK', json: RouteAnswers }, 404: 'There is no such project' },
     answer: answering(async (request, reply): Promise<RouteAnswers> => {
-      const { name, partOf } = projectAt(context, nameIn(request))
+      const { name, partOf, healthyWithinMs } = projectAt(context, nameIn(request))
       const addressFault = await (await import('../addresses/fault.ts')).addressFaultOf(
         context,
         partOf ?? name,
       )
       const routes = await context.visit(partOf ?? name, clientSignal(reply))
       const unserved = routes.length === 0 ? await context.whyUnserved(partOf ?? name) : undefined
-      return { routes, ...(addressFault && { addressFault }), ...(unserved && { unserved }) }
+      return { routes, healthyWithinMs, ...(addressFault && { addressFault }), ...(unserved && { unserved }) }
     }),
   })
   routes.add({

@@ -8,15 +8,22 @@ export const RouteAnswers = Type.Object({
     Type.Object({
       url: Type.String(),
       node: text('The host whose Traefik was asked'),
-      fault: nullable(text('Such as "answers 502"; null if the application or a middleware has answered')),
+      fault: nullable(
+        text('Such as "answers 502"; null if the application has answered, or only Traefik can ask it'),
+      ),
       isSilent: Type.Optional(flag('The fault is that nothing has come in time')),
       serverError: Type.Optional(
         text('Without a fault: the application answers with an error, such as "answers 500"'),
+      ),
+      isIntended: Type.Optional(flag('That error is a 501, or the HTTP check of the service overrules it')),
+      isDirect: Type.Optional(
+        flag('A middleware has answered, so the fault or the error is what the servers say without Traefik'),
       ),
       closed: Type.Optional(text('Why a middleware, such as its login, lets nobody in')),
     }),
     { description: 'Empty if no host has a Traefik on port 80 or 443' },
   ),
+  healthyWithinMs: Type.Optional(Type.Number({ description: 'How long the application may take to start' })),
   addressFault: Type.Optional(text("Why nothing answers at the project's own address")),
   unserved: Type.Optional(
     Type.Object(

@@ -3,6 +3,7 @@ import { explainService } from '../../../../providers/traefik/explain.ts'
 import { perPart } from '../../../../providers/traefik/parts/part.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
 import { type JsonObject, objectAt } from '../../../../providers/traefik/syntax/json.ts'
+import type { TraefikDocument } from '../../../../providers/traefik/view/served.ts'
 import { Collector } from '../../../../runtime/immutable-map.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -23,22 +24,46 @@ const SERVICES = new Collector(
 
 /** Where visitors find a project, by the routers that lead to its containers. */
 export async function urlsOf(host: Pick<Host, 'views'>, project: string): Promise<string[]> {
-  return urlsAmong(await routersOf(host, project))
+  return urlsAmong([...(await routersOf(host, project)).values()])
 }
 
-/** Returns the HTTP routers that lead to the containers of a project. */
-export async function routersOf({ views }: Pick<Host, 'views'>, project: string): Promise<JsonObject[]> {
-  const document = await views.traefik?.latest()
-  if (document === undefined) return []
-  const services = (await inTurns(SERVICES.from(document.parts))).filter((each) => each.project === project)
-  const routers = services.flatMap(({ service }) => {
+/** Returns the HTTP routers that lead to the containers of a project, by name. */
+export async function routersOf(
+  host: Pick<Host, 'views'>,
+  project: string,
+): Promise<Map<string, JsonObject>> {
+  const document = await host.views.traefik?.latest()
+  if (document === undefined) return new Map()
+  const keys = (await servicesOf(document, project)).flatMap((service) => {
     const rendered = document.about(service)
     return rendered === null ? [] : explainService(rendered, service).flatMap((each) => each.routers)
   })
-  return [...new Set(routers)].flatMap((key) => {
-    const [, name] = /^http\.routers\.(.+)$/.exec(key) ?? []
-    return name === undefined ? [] : [objectAt(document.objects.get('http.routers')?.get(name)?.value)]
-  })
+  const names = keys.flatMap((key) => /^http\.routers\.(.+)$/.exec(key)?.[1] ?? [])
+  return new Map(
+    names.map((name) => [name, objectAt(document.objects.get('http.routers')?.get(name)?.value)]),
+  )
+}
+
+/** Returns the URLs of a project whose service has an HTTP check. Whoever has written one knows better which answer is right. */
+export async function checkedUrlsOf(host: Pick<Host, 'views'>, project: string): Promise<string[]> {
+  const document = await host.views.traefik?.latest()
+  if (document === undefined) return []
+  const copies = (await servicesOf(document, project)).flatMap((service) =>
+    (document.parts.get(service)?.contributions ?? []).filter(
+      ({ instance }) => instance.service.name === service,
+    ),
+  )
+  return copies
+    .filter(({ instance }) => instance.checks.some(({ type }) => type === 'http'))
+    .flatMap(({ declared }) =>
+      declared.flatMap(({ kind, value }) => (kind === 'routers' ? routerUrls(value) : [])),
+    )
+}
+
+async function servicesOf({ parts }: TraefikDocument, project: string): Promise<string[]> {
+  return (await inTurns(SERVICES.from(parts))).flatMap((each) =>
+    each.project === project ? each.service : [],
+  )
 }
 
 /** Returns the URLs of some routers, sorted. A name with HTTPS is not listed with HTTP too. */

@@ -1,14 +1,20 @@
-import { isGatewayError } from '../../../../providers/traefik/local-request.ts'
+import { includesRoute } from '../../../../providers/projects/model/route-check.ts'
+import { type EntryPorts, isGatewayError } from '../../../../providers/traefik/local-request.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import type { Host } from '../../../contract/host.ts'
-import { ANSWER_MS, type Asking, repliesTo } from '../route-check/replies.ts'
+import { ownWays } from '../route-check/own-routes.ts'
+import { ANSWER_MS, type Asking, type Reply, repliesTo } from '../route-check/replies.ts'
+import { askServers, mayBeOfMiddleware } from '../route-check/servers.ts'
+import type { Way } from '../route-check/way.ts'
 import type { RouteAnswers } from './route-answers.ts'
-import { routerUrls, urlsOf } from './urls.ts'
+import { checkedUrlsOf, routerUrls } from './urls.ts'
 
 type Visit = RouteAnswers['routes'][number]
 
 /** How many other hosts are asked when this one has no Traefik. */
 const OTHERS_MAX = 8
+/** The status of a server that takes only other methods, such as the receiver of a webhook. */
+const NO_GET = 501
 
 /** Asks for the URLs of a project as a visitor would: through the Traefik of this host, or else of another. It never rejects. */
 export async function visitRoutes(
@@ -52,39 +58,52 @@ export async function visitHere(
   host: Pick<Host, 'node' | 'views'>,
   project: string,
   signal: AbortSignal,
+  ports?: EntryPorts,
 ): Promise<Visit[]> {
-  if (host.views.traefik?.own.routes()?.state !== 'current') return []
-  const visits = (await urlsOf(host, project)).map(async (url) => {
-    const visit = await visitUrl(url, { signal })
-    return visit === undefined ? [] : [{ url, node: host.node, ...visit }]
+  const [ways, checked] = [await ownWays(host, project), await checkedUrlsOf(host, project)]
+  const visits = [...(ways ?? [])].map(async ([url, way]) => {
+    const visit = await visitUrl(url, way, { signal, ...(ports && { ports }) })
+    if (visit === undefined) return []
+    const isIntended = visit.serverError !== undefined && includesRoute(checked, url)
+    return [{ url, node: host.node, ...visit, ...(isIntended && { isIntended }) }]
   })
   return (await Promise.all(visits)).flat()
 }
 
 /**
- * Says whether a URL leads to its application: a login, a redirect and a 404 are answers, and so is an error of the application itself.
- * Returns undefined if nothing on this host takes the connection.
+ * Says whether a URL leads to its application: a redirect and a 404 are answers, and so is an error of the application itself. Behind a
+ * login, the servers are asked. Returns undefined if nothing on this host takes the connection.
  */
 export async function visitUrl(
   url: string,
+  way: Way,
   asking: Asking,
-): Promise<Pick<Visit, 'fault' | 'serverError' | 'isSilent'> | undefined> {
+): Promise<Omit<Visit, 'url' | 'node'> | undefined> {
   const replies = await repliesTo(url, asking)
   if (replies.length === 0) return undefined
+  // A login that fails keeps visitors out, whatever the application does.
+  if (replies.some(({ fault }) => fault) || !mayBeOfMiddleware(replies, way)) return judged(replies)
+  const behind = await askServers(way, replies, asking)
+  return behind.state === 'fails' ? { ...judged([behind]), isDirect: true } : { fault: null }
+}
+
+function judged(replies: readonly Pick<Reply, 'status' | 'fault'>[]): Omit<Visit, 'url' | 'node'> {
   const unreached = replies.find(({ status }) => status === null || isGatewayError(status))
   if (unreached?.fault)
     return { fault: unreached.fault, ...(unreached.status === null && { isSilent: true }) }
-  const serverError = replies.find(({ fault }) => fault)?.fault
-  return { fault: null, ...(serverError && { serverError }) }
+  const { fault: serverError, status } = replies.find(({ fault }) => fault) ?? {}
+  return { fault: null, ...(serverError && { serverError }), ...(status === NO_GET && { isIntended: true }) }
 }
 
 function readVisits(answer: unknown): Visit[] {
   if (!Array.isArray(answer)) throw new Error('that is no list of routes')
-  return answer.map(fieldsOf).map(({ url, node, fault, serverError, isSilent }) => ({
+  return answer.map(fieldsOf).map(({ url, node, fault, serverError, isSilent, isDirect, isIntended }) => ({
     url: String(url),
     node: String(node),
     fault: typeof fault === 'string' ? fault : null,
     ...(typeof serverError === 'string' && { serverError }),
     ...(isSilent === true && { isSilent }),
+    ...(isDirect === true && { isDirect }),
+    ...(isIntended === true && { isIntended }),
   }))
 }

@@ -187,12 +187,14 @@ function followsLines({ follows }: ProjectDetail): readonly string[] {
 }
 
 function historyLines({ history, outcomes, rollout }: ProjectDetail): readonly string[] {
+  const current = history.findLast(({ isCurrent }) => isCurrent)?.number ?? 0
   const rows = history.map(({ number, at, by, cause, isCurrent, hasFailed }) => {
     const outcome = outcomes.findLast(({ of }) => of === number)
-    const ended =
-      outcome?.result === 'done'
-        ? 'replaced'
-        : outcome && `${outcome.result === 'failed' ? 'failed: ' : ''}${explanationOf(outcome)}`
+    // A version from a backup has no outcome of its own, and old outcomes are dropped.
+    const hasRun = outcome ? outcome.result === 'done' : number < current && !hasFailed
+    const ended = hasRun
+      ? 'replaced'
+      : outcome && `${outcome.result === 'failed' ? 'failed: ' : ''}${explanationOf(outcome)}`
     const standing = rollout?.to === number ? rollout.step : isCurrent ? 'current' : undefined
     const result = hasFailed ? [standing ?? [], ended ?? 'failed'].flat().join(', ') : (standing ?? ended)
     return [String(number), localTime(at), by, cause, cell(result)]

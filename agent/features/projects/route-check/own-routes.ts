@@ -1,17 +1,11 @@
 import { includesRoute } from '../../../../providers/projects/model/route-check.ts'
 import type { RouteResult } from '../../../../providers/projects/schedule/route-visits.ts'
-import { CLOSED } from '../../../../providers/traefik/logins/middlewares.ts'
-import { isGuard } from '../../../../providers/traefik/syntax/guards.ts'
-import { type JsonObject, objectAt, textsOf } from '../../../../providers/traefik/syntax/json.ts'
+import { type JsonObject, textsOf } from '../../../../providers/traefik/syntax/json.ts'
 import type { Host } from '../../../contract/host.ts'
 import { routersOf, routerUrls, urlsAmong } from '../api/urls.ts'
-import { type Asking, isEntranceSound, PATIENT_MS, repliesTo } from './replies.ts'
-
-/**
- * How far the middlewares of a route may answer in place of the application. `may-refuse`: with a redirect or a 4xx. `may-fail`: also
- * with 500 or more, as a `forwardAuth` does whose login is down, and a closed route.
- */
-export type Guarding = 'none' | 'may-refuse' | 'may-fail'
+import { ANSWER_MS, type Asking, isEntranceSound, PATIENT_MS, repliesTo } from './replies.ts'
+import { askServers, mayBeOfMiddleware } from './servers.ts'
+import { type Definitions, type Way, wayTo } from './way.ts'
 
 /**
  * Visits the routes of a project through the Traefik of this host, for the scheduler. Returns null if no Traefik here has current routes.
@@ -21,57 +15,63 @@ export async function ownRouteResults(
   host: Pick<Host, 'views'>,
   project: string,
   wanted: readonly string[] | undefined,
-  signal: AbortSignal,
+  asking: Asking,
 ): Promise<readonly RouteResult[] | null> {
+  const ways = await ownWays(host, project)
+  if (ways === null) return null
+  const chosen = [...ways].filter(([url]) => wanted === undefined || includesRoute(wanted, url))
+  return Promise.all(chosen.map(([url, way]) => routeResult(url, way, { timeoutMs: PATIENT_MS, ...asking })))
+}
+
+/** Returns the way to each URL of a project through the Traefik of this host; null if no Traefik here has current routes. */
+export async function ownWays(
+  host: Pick<Host, 'views'>,
+  project: string,
+): Promise<ReadonlyMap<string, Way> | null> {
   const { traefik, logins } = host.views
   if (traefik?.own.routes()?.state !== 'current') return null
-  const [routers, { objects }] = [await routersOf(host, project), await traefik.latest()]
+  const [written, document] = [await routersOf(host, project), await traefik.latest()]
+  // Labels show neither the middlewares of the cluster nor the guards that a route has kept.
+  const protection = logins?.protectedObjects(document)
+  const definitions: Definitions = (kind, name) =>
+    (protection?.[kind]?.[name] ?? document.objects.get(`http.${kind}`)?.get(name)?.value) as
+      | JsonObject
+      | undefined
+  const routers = [...written].map(([name, router]) => definitions('routers', name) ?? router)
   const closed = ((await logins?.faults()) ?? []).filter(
     (each) => each.project === project && each.state !== null,
   )
-  const guardingAt = (url: string): Guarding => {
+  const wayOf = (url: string): Way => {
+    const way = wayTo(url, routers, definitions)
     const leadsThere = (router: JsonObject): boolean => includesRoute(routerUrls(router), url)
-    const names = routers.filter(leadsThere).flatMap(({ middlewares }) => textsOf(middlewares))
+    const hasMiddlewares = routers.some((each) => leadsThere(each) && textsOf(each.middlewares).length > 0)
     // A fault names only one of the routers that it closes.
-    if (closed.some(({ router }) => names.length > 0 || leadsThere(router))) return 'may-fail'
-    return guardingOf(
-      names,
-      (name) => objects.get('http.middlewares')?.get(name)?.value as JsonObject | undefined,
-    )
+    return closed.some(({ router }) => hasMiddlewares || leadsThere(router))
+      ? { ...way, guarding: 'may-fail' }
+      : way
   }
-  const urls = urlsAmong(routers).filter((url) => wanted === undefined || includesRoute(wanted, url))
-  const asking = { signal, timeoutMs: PATIENT_MS }
-  return Promise.all(urls.map((url) => routeResult(url, guardingAt(url), asking)))
+  return new Map(urlsAmong([...written.values()]).map((url) => [url, wayOf(url)]))
 }
 
-/** Judges the middlewares with these names, and the members of their chains. One that is not defined here may be a login. */
-export function guardingOf(
-  names: readonly string[],
-  definitionOf: (name: string) => JsonObject | undefined,
-): Guarding {
-  const all = new Set(names)
-  let guarding: Guarding = 'none'
-  // The loop also meets the names that it adds.
-  for (const name of all) {
-    const middleware = definitionOf(name.replace(/@http$/, ''))
-    if (name === CLOSED || middleware?.forwardAuth !== undefined) return 'may-fail'
-    if (middleware === undefined || isGuard(middleware)) guarding = 'may-refuse'
-    else for (const member of textsOf(objectAt(middleware, 'chain').middlewares)) all.add(member)
-  }
-  return guarding
-}
-
-/** Asks the Traefik of this host for a URL, and says what that tells about the application. */
-export async function routeResult(url: string, guarding: Guarding, asking: Asking): Promise<RouteResult> {
+/** Asks the Traefik of this host for a URL, and the servers if a middleware may have answered. Says what that tells about the application. */
+export async function routeResult(url: string, way: Way, asking: Asking): Promise<RouteResult> {
   const replies = await repliesTo(url, asking)
   // Traefik returns 404 for the other scheme of most routes, which proves nothing.
   if (replies.every((each) => each.url !== url && each.status === 404)) return { url, state: 'unknown' }
   const failed = replies.find(({ fault }) => fault !== undefined)
-  if (failed?.fault === undefined) {
-    const isLetThrough = replies.some(({ status }) => status !== null && status < 300)
-    return { url, state: guarding === 'none' || isLetThrough ? 'answers' : 'guarded' }
+  if (mayBeOfMiddleware(replies, way)) {
+    // The scheduler does not wait for two long silences.
+    const timeoutMs = Math.min(failed?.status === null ? ANSWER_MS : Infinity, asking.timeoutMs ?? ANSWER_MS)
+    const result = await askServers(way, replies, { ...asking, timeoutMs })
+    if (result.state === 'fails') return { url, state: 'fails', fault: result.fault }
+    if (way.guarding === 'none') return { url, state: 'answers' }
+    return {
+      url,
+      ...result,
+      ...(result.state === 'unknown' && { fault: 'has servers that cannot be reached' }),
+    }
   }
-  if (guarding === 'may-fail') return { url, state: 'guarded' }
+  if (failed?.fault === undefined) return { url, state: 'answers' }
   return (await isEntranceSound(failed.url, asking))
     ? { url, state: 'fails', fault: failed.fault }
     : { url, state: 'unknown' }

@@ -5,7 +5,7 @@ import {
   type EntryPorts,
   viaLocalTraefik,
 } from '../../../../providers/traefik/local-request.ts'
-import { HttpRequestError, httpRequest } from '../../../../runtime/http-request.ts'
+import { HttpRequestError, type HttpResponse, httpRequest } from '../../../../runtime/http-request.ts'
 import { headingOf } from './error-page.ts'
 
 /** How long a reply may take. */
@@ -16,7 +16,7 @@ export const ANSWER_MS = 8_000
  */
 export const PATIENT_MS = 25_000
 /** The heading of an error page often follows some kilobytes of styles. */
-const PAGE_BYTES_MAX = 16 << 10
+export const PAGE_BYTES_MAX = 16 << 10
 /** No router has this name, so Traefik itself replies. */
 const NO_ROUTE = 'constellation.invalid'
 
@@ -34,6 +34,8 @@ export interface Reply {
   readonly status: number | null
   /** For a status of 500 or more, and for silence: the rest of a sentence that begins with the URL, such as `answers 502`. */
   readonly fault?: string
+  /** Where it redirects to. */
+  readonly location?: string
 }
 
 /** Asks for a URL, and returns the replies; none if nothing on this host takes the connection, since Traefik may have other ports. */
@@ -50,16 +52,27 @@ export async function isEntranceSound(url: string, asking: Asking): Promise<bool
   return reply !== undefined && reply.fault === undefined
 }
 
+/** Words a status of 500 or more as `Reply.fault`; undefined for any other. */
+export function errorOf({ status, text }: HttpResponse): string | undefined {
+  if (status < 500) return undefined
+  const heading = headingOf(text)
+  return `answers ${status}${heading === null ? '' : ` ("${heading}")`}`
+}
+
+/** Words the lack of a reply as `Reply.fault`. */
+export function silenceOf(timeoutMs: number): string {
+  return `does not answer within ${timeoutMs / 1000} s`
+}
+
 async function ask(
   url: string,
   { signal, ports = DEFAULT_ENTRY_PORTS, timeoutMs = ANSWER_MS }: Asking,
   host?: string,
 ): Promise<Reply | undefined> {
   if (!URL.canParse(url)) return undefined
-  const judged = ({ status, text }: { readonly status: number; readonly text: string }): Reply => {
-    if (status < 500) return { url, status }
-    const heading = headingOf(text)
-    return { url, status, fault: `answers ${status}${heading === null ? '' : ` ("${heading}")`}` }
+  const judged = (response: HttpResponse): Reply => {
+    const [{ status, headers }, fault] = [response, errorOf(response)]
+    return { url, status, ...(fault && { fault }), ...(headers.location && { location: headers.location }) }
   }
   const request = { bytesMax: PAGE_BYTES_MAX, timeoutMs, signal, ...viaLocalTraefik(url, ports) }
   try {
@@ -68,6 +81,6 @@ async function ask(
     if (!(error instanceof HttpRequestError)) throw error
     if (error.partial !== undefined) return judged(error.partial)
     if (error.code !== 'HTTP_TIMEOUT') return undefined
-    return { url, status: null, fault: `does not answer within ${timeoutMs / 1000} s` }
+    return { url, status: null, fault: silenceOf(timeoutMs) }
   }
 }

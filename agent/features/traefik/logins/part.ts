@@ -79,6 +79,7 @@ export function setUpLogins(
     (await hasRoutes()) ? (await import('./faults.ts')).routeFaults(host.node, logins(), traefik) : []
   views.logins = {
     additions: (...args) => logins().additions(...args),
+    protectedObjects: (document) => logins().protection(document).objects,
     faults,
     survey: async (project, signal) =>
       (await import('./survey.ts')).surveyLogins(logins(), traefik, pollers, project, signal),

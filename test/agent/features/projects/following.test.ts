@@ -7,6 +7,8 @@ import { endAbortedRollout } from '../../../../providers/projects/schedule/rollo
 import { withNewerImages } from '../../../../providers/projects/updates/decisions.ts'
 import type { Source } from '../../../../providers/sources/source.ts'
 import { built, found, pinnerOn } from '../../../providers/projects/images/hosts.ts'
+import { Model } from '../../../providers/projects/schedule/model.ts'
+import { ModelRoutes, resultOf } from '../../../providers/projects/schedule/model-routes.ts'
 import type { Tree } from '../../../providers/projects/spec/sources.ts'
 import { safety } from '../../../safety.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
@@ -390,3 +392,30 @@ t.test(
     t.same([findings(), record().healthyWithinMs], [[], 420_000], 'the remedy works')
   },
 )
+
+t.test('a revision that breaks a route goes back, unless its own files say otherwise', async (t) => {
+  for (const [line, current] of [
+    ['', 1],
+    ['route_rollback: false', 2],
+  ] as const) {
+    const { push, follow, take, look, record, context, write, standing } = await following(t)
+    const model = new Model()
+    const isBroken = (): boolean => model.hosts.some(({ running }) => running === 2)
+    model.routes = new ModelRoutes(
+      () => model.nowMs,
+      () => ({ routes: [resultOf(isBroken() ? 500 : 'answers')] }),
+    )
+    const schedule = (): Promise<void> => {
+      model.project = record()
+      return write(`${context.store.prefixes.projects}shop`, model.pass(200).record)
+    }
+    await push(release(1))
+    await follow()
+    await schedule()
+    await take({ 'compose.yaml': withKey(release(2)['compose.yaml'], line) })
+    await schedule()
+    await look()
+    t.match(record(), { current, rollout: null, versions: [Object, Object] }, 'it is not deployed again')
+    t.match(await standing(), { state: 'failed', text: /still answers 500/ })
+  }
+})

@@ -3,12 +3,11 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import t, { type Test } from 'tap'
 import { headingOf } from '../../../../agent/features/projects/route-check/error-page.ts'
-import {
-  type Guarding,
-  guardingOf,
-  routeResult,
-} from '../../../../agent/features/projects/route-check/own-routes.ts'
+import { routeResult } from '../../../../agent/features/projects/route-check/own-routes.ts'
+import { askServers } from '../../../../agent/features/projects/route-check/servers.ts'
 import { visitForScheduler } from '../../../../agent/features/projects/route-check/visit.ts'
+import { type Guarding, guardingOf, wayTo } from '../../../../agent/features/projects/route-check/way.ts'
+import type { JsonObject } from '../../../../providers/traefik/syntax/json.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { resultOf } from '../../../providers/projects/schedule/model-routes.ts'
 
@@ -16,7 +15,7 @@ const WORDPRESS = `<html><head><title>Database Error</title><style>${'p { margin
 <body id="error-page"><div class="wp-die-message"><h1>Error establishing a database connection</h1></div></body></html>`
 const { signal } = new AbortController()
 
-/** Starts a server in place of Traefik. Its port speaks no TLS, so each request for HTTPS fails in its handshake. */
+/** Starts a server in place of Traefik. Only it can ask the application. Its port speaks no TLS, so each request for HTTPS fails in its handshake. */
 async function entrance(t: Test, listener: RequestListener) {
   const server = createServer(listener)
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -28,7 +27,11 @@ async function entrance(t: Test, listener: RequestListener) {
       ports: { http: port, https: port },
       timeoutMs: path === 'silent' ? 1000 : 30_000,
     }
-    const { state, fault } = await routeResult(`${scheme}://shop.example.com/${path}`, guarding, asking)
+    const { state, fault } = await routeResult(
+      `${scheme}://shop.example.com/${path}`,
+      { guarding, requests: () => null },
+      asking,
+    )
     return fault ?? state
   }
 }
@@ -50,6 +53,75 @@ t.test('a route fails by a status from 500 on, or by silence', async (t) => {
   t.same(await guarded('may-fail'), ['answers', 'guarded', 'guarded', 'guarded'])
 })
 
+t.test(
+  'servers are asked for the path that Traefik would send, and only where that is certain',
+  async (t) => {
+    const balancer = (...urls: string[]) => ({ loadBalancer: { servers: urls.map((url) => ({ url })) } })
+    const objects: Record<string, JsonObject> = {
+      web: balancer('http://10.0.0.1:80', 'https://[fd00::1]:8443'),
+      named: balancer('http://web:80'),
+      grpc: balancer('h2c://10.0.0.1:80'),
+      empty: balancer(),
+      shadow: balancer('http://10.0.0.2:80'),
+      mirrored: { mirroring: { service: 'split', mirrors: [{ name: 'shadow' }] } },
+      split: { weighted: { services: [{ name: 'web' }, { name: 'split' }] }, middlewares: ['add'] },
+      strip: { stripPrefix: { prefixes: ['/other', '/api'] } },
+      add: { addPrefix: { prefix: '/v1' } },
+      replace: { replacePath: { path: '/index.php' } },
+      pattern: { replacePathRegex: { regex: '^/api(.*)', replacement: '$1' } },
+    }
+    const asked = (service: string, ...middlewares: string[]): string | undefined => {
+      const router = { rule: 'Host(`a.test`) && PathPrefix(`/api`)', service, middlewares }
+      const others = [
+        { rule: 'Host(`a.test`)', service: 'shadow' },
+        { rule: `${router.rule} && Method(\`POST\`)`, service: 'shadow' },
+      ]
+      const requests = wayTo('http://a.test/api', [...others, router], (_, name) => objects[name]).requests()
+      return requests?.map(({ url }) => url).join(' ')
+    }
+    const both = (path: string): string => `http://10.0.0.1${path} https://[fd00::1]:8443${path}`
+    t.same(
+      [
+        asked('web'),
+        asked('web', 'strip'),
+        asked('web', 'replace'),
+        asked('mirrored', 'strip'),
+        asked('empty'),
+      ],
+      [both('/api'), both('/'), both('/index.php'), both('/v1/'), ''],
+    )
+    t.same(
+      [asked('named'), asked('grpc'), asked('web@file'), asked('web', 'pattern')],
+      Array(4).fill(undefined),
+    )
+  },
+)
+
+t.test(
+  'behind a login, one server that answers is enough, and silence or a closed connection fails',
+  async (t) => {
+    const server = createServer(({ url, socket }, response) => {
+      if (url === '/closes') socket.destroy()
+      else if (url !== '/silent') response.writeHead(Number(url?.slice(1))).end()
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    t.teardown(() => server.close().closeAllConnections())
+    const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    const resultAt = async (...paths: string[]): Promise<string> => {
+      const requests = () => paths.map((path) => ({ url: `${origin}/${path}`, headers: {} }))
+      const timeoutMs = paths.includes('silent') ? 1000 : 30_000
+      const result = await askServers({ guarding: 'may-refuse', requests }, [], { signal, timeoutMs })
+      return 'fault' in result ? result.fault.replace(' behind its middlewares', '') : result.state
+    }
+    t.same(await Promise.all([resultAt('500', '404'), resultAt('silent'), resultAt('closes'), resultAt()]), [
+      'answers',
+      'does not answer within 1 s',
+      'closes the connection',
+      'has no server',
+    ])
+  },
+)
+
 t.test('an entrance that fails for every name says nothing about a route', async (t) => {
   t.equal(await (await entrance(t, (_, response) => response.writeHead(502).end()))(200), 'unknown')
   t.equal(await (await entrance(t, () => {}))('silent'), 'unknown')
@@ -67,7 +139,7 @@ t.test('a login is found in chains, and suspected in what only Traefik knows', a
   )
   t.same(
     ['circle', 'password', 'auth@file', 'secure', 'constellation.closed'].map((name) =>
-      guardingOf([name], (each) => defined.get(each)),
+      guardingOf([name], (_, each) => defined.get(each)),
     ),
     ['none', 'may-refuse', 'may-refuse', 'may-fail', 'may-fail'],
   )

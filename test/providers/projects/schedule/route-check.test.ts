@@ -169,13 +169,40 @@ t.test('a check that cannot be made says why, and ends without a verdict', async
   )
 })
 
+t.test('servers that cannot be reached behind a login hold the check, and are named', async (t) => {
+  const unreached = { ...resultOf('unknown'), fault: 'has servers that cannot be reached' }
+  const model = showing(updated(), { routes: [unreached] }, 130)
+  t.same([model.running, detailOf(model)?.text], [['n1:2'], `${SHOP} ${unreached.fault}`])
+})
+
+t.test('a scheduler of an earlier release gives no verdict, and nobody waits for it for ever', async (t) => {
+  const meanwhileOld = (model: Site, seconds: number): Site => {
+    const { routes } = model
+    // Such a scheduler keeps the fields that it does not know, and visits nothing.
+    Object.assign(model, { routes: undefined }).pass(seconds)
+    return Object.assign(model, { routes }).newScheduler(true)
+  }
+  const unchecked = meanwhileOld(site().deploy(content('b')), 30).pass(200)
+  t.same([unchecked.running, detailOf(unchecked)], [['n1:2'], undefined], 'it has done the whole update')
+  const seconds = secondsToGoBack(meanwhileOld(updated().pass(100), 30))
+  t.ok(seconds >= 119 && seconds < 130, `its successor starts the limit again: ${seconds} s`)
+  const late = meanwhileOld(updated().pass(100), 600)
+  t.equal(detailOf(late)?.state, 'failed', 'the command ends')
+  t.same([late.pass(200).running, unansweredText(late.record)], [['n1:2'], `${SHOP} answers 500`])
+  t.equal(unansweredText(showing(late, ANSWERS, 10).record), null)
+})
+
 t.test('a route says nothing against an update unless the application has answered it before', async (t) => {
   for (const before of [FAILS, { routes: null }, { routes: [resultOf('guarded')] }]) {
     const model = showing(site().deploy(content('b')), before, 20).pass(130)
     t.same([model.running, marksOf(model)], [['n1:2'], [false, false]])
   }
   for (const after of [{ routes: [] }, { routes: [resultOf('guarded')] }])
-    t.same(showing(updated(), after, 5).pass(130).running, ['n1:2'], 'it was removed, or has got a login')
+    t.same(
+      showing(updated(), after, 5).pass(130).running,
+      ['n1:2'],
+      'it was removed, or can no longer be checked',
+    )
   t.same(site({}, {}, [1]).pass(130).running, ['n1:1'], 'a first deploy')
   t.same(site().command(stopped).pass(9).deploy(content('b')).pass(150).running, ['n1:2'], 'it was stopped')
 })

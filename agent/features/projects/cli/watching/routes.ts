@@ -1,3 +1,4 @@
+import { formatGoDuration } from '../../../../../runtime/duration.ts'
 import { pause } from '../../../../../runtime/wait.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import { CliError } from '../../../../cli/errors.ts'
@@ -5,6 +6,8 @@ import type { ProjectDetail } from '../../api/answers.ts'
 import type { RouteAnswers } from '../../api/route-answers.ts'
 import { pathOf } from '../calls.ts'
 import type { ChangeVerdict } from './goals.ts'
+
+type Visit = RouteAnswers['routes'][number]
 
 /** Many development servers listen on loopback by default, and their logs then look sound. */
 const LOOPBACK = 'Also check that the program listens on 0.0.0.0 in its container, not only on 127.0.0.1'
@@ -40,9 +43,10 @@ export async function withRoutesTried(
   const hasAddress = (project.groups ?? [project]).some(({ summary }) => summary.placement.address)
   if (project.urls.length === 0 && !project.domains?.length && !hasAddress) return verdict
   const { name } = project.summary
-  const deadlineMs = performance.now() + routesMs
+  const beganMs = performance.now()
+  let patienceMs = routesMs
   for (let told = ''; !signal.aborted; await pause(4 * pollMs, signal)) {
-    const { routes, addressFault, unserved } = (await routesOf(api, name, signal)) ?? {}
+    const { routes, addressFault, unserved, healthyWithinMs = 0 } = (await routesOf(api, name, signal)) ?? {}
     if (unserved !== undefined && addressFault === undefined) {
       const text = `${verdict.text}, but ${unserved.text}`
       if (duty === undefined) return { ...verdict, text }
@@ -50,36 +54,55 @@ export async function withRoutesTried(
         await duty.startTraefik()
         return withRoutesTried(api, verdict, project, tell, signal, { pollMs, routesMs }, {})
       }
-      if (unserved.lacksTraefik || performance.now() >= deadlineMs) return { result: 'open', text }
+      if (unserved.lacksTraefik || performance.now() >= beganMs + routesMs) return { result: 'open', text }
       if (told !== unserved.text) tell([`${unserved.text}; trying again`])
       told = unserved.text
       continue
     }
-    const failing = routes && failingOf(routes)
-    if (routes !== undefined && (failing ?? addressFault) === undefined) return verdict
-    const text = failing
-      ? `${failing.url} ${failing.fault}${failing.closed ? `: ${failing.closed}` : ` through the Traefik of ${failing.node}`}`
-      : (addressFault ?? 'the agent does not say whether its routes answer')
-    if (performance.now() >= deadlineMs) {
-      if (failing === undefined)
-        return { result: addressFault ? 'failed' : 'open', text: `${verdict.text}, but ${text}` }
-      // An application may answer so by design, unless the cluster knows that an update has caused it.
-      if (failing.serverError && project.routeCheck === undefined)
-        return { ...verdict, text: `${verdict.text}, but ${failing.url} ${failing.fault}` }
-      const failure = `${text}, although ${verdict.text}`
-      if (failing.closed) return { result: 'failed', text: failure }
-      const back =
-        project.history.length > 1 ? `, and \`constellation projects rollback ${name}\` goes back` : ''
-      const hint = failing.isSilent || failing.serverError ? '' : `. ${LOOPBACK}`
-      return {
-        result: 'failed',
-        text: `${failure}; \`constellation projects logs ${name}\` may say why${back}${hint}`,
-      }
+    const failing = routes && failingOf(routes.filter(({ isIntended }) => !isIntended || project.routeCheck))
+    if (routes !== undefined && (failing ?? addressFault) === undefined) {
+      const intended = routes.find(({ serverError }) => serverError)
+      return intended
+        ? { ...verdict, text: `${verdict.text}, and ${intended.url} ${intended.serverError}` }
+        : verdict
     }
-    if (text !== told && !signal.aborted) tell([`${text}; trying again`])
+    const text = failing
+      ? faultText(failing)
+      : (addressFault ?? 'the agent does not say whether its routes answer')
+    // A container without a health check counts as healthy at once, although a first start may take minutes.
+    const isStarting = failing !== undefined && !failing.closed && project.routeCheck === undefined
+    if (isStarting) patienceMs = Math.max(routesMs, healthyWithinMs)
+    if (performance.now() >= beganMs + (isStarting || routes === undefined ? patienceMs : routesMs))
+      return failing
+        ? withFailingRoute(verdict, project, failing)
+        : { result: addressFault ? 'failed' : 'open', text: `${verdict.text}, but ${text}` }
+    if (text !== told && !signal.aborted)
+      tell([`${text}; trying again${isStarting ? ` for up to ${formatGoDuration(patienceMs)}` : ''}`])
     told = text
   }
   return { result: 'open', text: `${verdict.text}, but the watching has stopped before its routes answered` }
+}
+
+/** Ends a change whose route has failed for all of its time. The project is left as it is. */
+function withFailingRoute({ text }: ChangeVerdict, project: ProjectDetail, failing: Visit): ChangeVerdict {
+  const { name } = project.summary
+  const logs = `\`constellation projects logs ${name}\` may say why`
+  // The application may still be starting, or wait to be installed, unless the cluster knows that an update has broken it.
+  if (failing.serverError && project.routeCheck === undefined)
+    return {
+      result: 'open',
+      text: `${text}, but ${failing.url} ${failing.fault}. It keeps running, in case it is still starting or waits to be installed; ${logs}`,
+    }
+  const failure = `${faultText(failing)}, although ${text}`
+  if (failing.closed) return { result: 'failed', text: failure }
+  const back = project.history.length > 1 ? `, and \`constellation projects rollback ${name}\` goes back` : ''
+  const hint = failing.isSilent || failing.serverError ? '' : `. ${LOOPBACK}`
+  return { result: 'failed', text: `${failure}; ${logs}${back}${hint}` }
+}
+
+function faultText({ url, fault, closed, isDirect, node }: Visit): string {
+  if (closed) return `${url} ${fault}: ${closed}`
+  return `${url} ${fault}${isDirect ? '' : ` through the Traefik of ${node}`}`
 }
 
 /** Adds to the failure of a version whether its routes answer again. The old version may not work on data that were migrated. */
@@ -106,7 +129,7 @@ async function withWayBackTried(
 }
 
 /** Returns the route that fails worst. The error of an application counts as its fault. */
-function failingOf(routes: RouteAnswers['routes']): RouteAnswers['routes'][number] | undefined {
+function failingOf(routes: RouteAnswers['routes']): Visit | undefined {
   const erring = routes.find(({ serverError }) => serverError)
   return (
     routes.find(({ fault }) => fault !== null) ?? (erring && { ...erring, fault: erring.serverError ?? null })

@@ -26,7 +26,7 @@ export interface WatchTimeouts {
   readonly awayMs: number
   /** How long a doubtful verdict must last. The lease of the scheduler passes on in less. */
   readonly doubtMs: number
-  /** How long a route may fail once its containers are healthy. */
+  /** How long a route may fail once its containers are healthy, unless the project's `healthy_within` applies and is longer. */
   readonly routesMs: number
 }
 

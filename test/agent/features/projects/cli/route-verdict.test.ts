@@ -135,16 +135,32 @@ t.test('it is done once the routes answer, and not done while they cannot be che
 })
 
 t.test(
-  'an error of the application is awaited and named, also where the cluster checks nothing',
+  'where the cluster checks nothing, as in a first deploy, an error of the application is not done',
   async (t) => {
     t.ok((await said([DONE], [routes('answers 500'), routes()])).includes('Done: version 2 runs on n1'))
-    t.ok(
-      (await said([DONE], [routes('answers 500')], undefined, 20)).includes(
-        `Done: version 2 runs on n1, but ${FAULT}`,
-      ),
-    )
+    t.match((await said([DONE], [routes('answers 500')], undefined, 20)).slice(-2), [
+      /^Not done: version 2 runs on n1, but http:..shop. answers 500\. It keeps running, .*projects logs shop/,
+      'open',
+    ])
+    const intended = { routes: [{ ...routes('answers 500').routes[0], isIntended: true }] }
+    t.same(await said([DONE], [intended]), [`Done: version 2 runs on n1, and ${FAULT}`, ...DONE.urls, 'done'])
   },
 )
+
+t.test('a slow first start has all of healthy_within, and a closed route has not', async (t) => {
+  const lastAfter = async (route: object) => {
+    const failing = { routes: [{ ...routes().routes[0], ...route }], healthyWithinMs: 600_000 }
+    return said([DONE], [...Array(5).fill(failing), routes()], undefined, 0)
+  }
+  t.same(await lastAfter({ serverError: 'answers 500', isDirect: true }), [
+    `${FAULT}; trying again for up to 10m0s`,
+    'Done: version 2 runs on n1',
+    ...DONE.urls,
+    'done',
+  ])
+  t.equal((await lastAfter({ fault: 'answers 502' })).at(-1), 'done')
+  t.equal((await lastAfter({ fault: 'is closed', closed: 'its login is down' })).at(-1), 'failed')
+})
 
 t.test('the history marks a failed version, also the current one', async (t) => {
   const historyOf = async (project: ProjectDetail): Promise<string> => {
@@ -159,5 +175,15 @@ t.test('the history marks a failed version, also the current one', async (t) => 
     await historyOf({ ...failed(1, ''), outcomes: [] }),
     /^1 .* current\n2 .* failed$/m,
     'without its outcome',
+  )
+  const history = [1, 2, 3, 4].map((number) => ({
+    ...version(number),
+    isCurrent: number === 3,
+    hasFailed: number === 2,
+  }))
+  t.match(
+    await historyOf(shop({ history, outcomes: [] })),
+    /^1 .* replaced\n2 .* failed\n3 .* current\n4 .* -$/m,
+    'versions from backups have no outcomes, and the restore of the last one is under way',
   )
 })

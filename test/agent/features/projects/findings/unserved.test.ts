@@ -109,7 +109,7 @@ t.test('a deploy is not done while nothing serves its domains', async (t) => {
 })
 
 t.test('a deploy asks before it starts a project that was stopped', async (t) => {
-  const { deploy, cli, change, record, settle } = await site(t)
+  const { deploy, cli, change, record, settle, consensus } = await site(t)
   await deploy('-d', ON_80)
   await settle()
   const typed = async (answer: string) => {
@@ -119,6 +119,14 @@ t.test('a deploy asks before it starts a project that was stopped', async (t) =>
   t.match(await typed('\n'), { code: 1, out: /Start it\? \[y.N\]/, err: /stays stopped/, wanted: 'stopped' })
   t.match(await typed('y\n'), { code: 0, wanted: 'running' })
   await change({ wanted: 'stopped' })
+  const { propose } = consensus
+  consensus.propose = () => Promise.reject(new Error('the disk is full'))
+  t.match(
+    { ...(await deploy('-d', ON_80)), wanted: record().wanted },
+    { code: 1, err: /^shop was stopped on purpose/, wanted: 'stopped' },
+    'a script is told before anything is written',
+  )
+  consensus.propose = propose
   t.match(await deploy('-d', ON_80), { code: 0, err: /stopped on purpose, and this deploy starts it/ })
   t.equal(record().wanted, 'running', 'a script goes on as before')
 })
