@@ -96,9 +96,14 @@ function definitionsAfter(
     some.some(({ middlewares }) =>
       (definition.members ?? [guardNameOf(definition)]).some((name) => middlewares.includes(name)),
     )
-  const dropped = definitions.filter(
-    (each) => !defined.has(each.key) && (isUsedBy(unrouted, each) || !isUsedBy(routes, each)),
-  )
+  const dropped = definitions.flatMap((each): GuardDefinition | [] => {
+    if (defined.has(each.key)) return []
+    const isIt = (written: string): boolean => ownName(written) === guardNameOf(each)
+    const naming = shape.guardedRoutes?.filter(({ middlewares }) => middlewares.some(isIt)) ?? []
+    if (naming.some(({ unknown }) => !unknown?.some(isIt)))
+      return { key: each.key, digests: [], isBorrowed: true }
+    return naming.length > 0 || isUsedBy(unrouted, each) || !isUsedBy(routes, each) ? each : []
+  })
   const own = (shape.guardDefinitions ?? []).map((each) => {
     const { bundle } = definitions.find((known) => isSame(known, each)) ?? {}
     return bundle === undefined ? each : { ...each, bundle }

@@ -67,9 +67,9 @@ export function overriddenText(definitions: readonly GuardDefinition[]): string 
   return texts.filter((text) => text !== undefined).join('; ') || null
 }
 
-/** The record itself has all that is kept of a chain. */
-function isUnstored({ bundle, members }: GuardDefinition): boolean {
-  return bundle === undefined && members === undefined
+/** The record itself has all that is kept of a chain, and of another project's guard. */
+function isUnstored({ bundle, members, isBorrowed }: GuardDefinition): boolean {
+  return bundle === undefined && members === undefined && !isBorrowed
 }
 
 function quotedNames(definitions: readonly GuardDefinition[]): string {

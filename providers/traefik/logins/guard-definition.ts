@@ -7,12 +7,14 @@ import type { Labels } from '../syntax/labels.ts'
 export interface GuardDefinition {
   /** Such as `http.middlewares.login`. */
   readonly key: string
-  /** One {@link definitionDigest} for each way in which the services of a version write it. No answer of the API may have them. */
+  /** One {@link definitionDigest} for each way in which the services of a version write it. A token that only reads a project must not see them. */
   readonly digests: readonly string[]
   /** Of a chain: its guards, with those of the project's chains within it. */
   readonly members?: readonly string[]
   /** Its labels differ by host, so `digests` are those of their formulas. */
   readonly isVarying?: true
+  /** The project's routes now use a guard of this name from elsewhere, so `digests` is empty. */
+  readonly isBorrowed?: true
   /** Of the definition in force: the sealed bundle that has its labels. Absent if the cluster stores none. */
   readonly bundle?: string
 }

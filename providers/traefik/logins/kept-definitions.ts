@@ -6,7 +6,7 @@
 import { Collector } from '../../../runtime/immutable-map.ts'
 import { atOnce } from '../../../runtime/steps.ts'
 import { nameOn } from '../document/host-objects.ts'
-import { PROJECT } from '../document/merge.ts'
+import { PROJECT, projectByHost } from '../document/merge.ts'
 import { type Contribution, contributionOf } from '../instance/contribution.ts'
 import { faultsOf } from '../instance/faults.ts'
 import { perPart } from '../parts/part.ts'
@@ -48,6 +48,7 @@ interface Outdated {
 /** The TCP middleware with the name `CLOSED`. No connection comes from the broadcast address. */
 export const CLOSING_TCP: JsonObject = { ipAllowList: { sourceRange: ['255.255.255.255/32'] } }
 
+const HANDED_OVER = 'is that of another project'
 /** Each change of the catalog compares all containers, whose labels never change. */
 const DIGESTS = new WeakMap<Labels, Map<string, string>>()
 const LABELS = new WeakMap<object, Labels>()
@@ -63,36 +64,17 @@ const TCP_DEFINITIONS = new Collector(
 
 /** Returns the HTTP middlewares that labels define, once for each instance. */
 export function definitionsInForce(facts: LoginFacts): readonly DefinitionInForce[] {
-  const all = atOnce(DEFINITIONS.from(facts.document.parts))
-  return all.map((declared) => {
-    const { name, value, from } = declared
-    const outdated = outdatedIn(from.labels, `http.middlewares.${name}`, nodeOf(from), facts)
-    if (outdated === null) return declared
-    // A value that is a guard keeps the middleware apart from those of other projects.
-    const closed = (fault: string) => ({ name, from, value: CLOSING_TCP, kept: { fault } })
-    const { project, inForce, written } = outdated
-    const { members } = inForce
-    if (members !== undefined) {
-      // Another project's middleware must not stand in for a member that this version lacks.
-      const lacking = members.find(
-        (member) =>
-          inForceOf(project, `http.middlewares.${member}`, facts) !== undefined &&
-          !all.some((each) => each.name === member && projectOf(each.from.labels) === project),
-      )
-      if (lacking !== undefined) return closed(`contains "${lacking}", which the version that runs lacks`)
-      // The harmless members of an earlier chain may be what that version needs, and those of the later one may not exist.
-      return {
-        name,
-        from,
-        value: value.chain ? value : { chain: { middlewares: [...members] } },
-        kept: { members },
-      }
-    }
-    if (written === undefined) return closed('is in files that this host cannot read')
-    const replaced = writtenValue(from, inForce.key, written, facts)
-    if (replaced === null) return closed('has a mistake')
-    return { name, from, value: withOwnCall(replaced, project, written), kept: {} }
+  const declared = atOnce(DEFINITIONS.from(facts.document.parts))
+  const all = declared.map((each) => {
+    const outdated = outdatedIn(each.from.labels, `http.middlewares.${each.name}`, nodeOf(each.from), facts)
+    return outdated === null ? each : replacementOf(each, outdated, declared, facts)
   })
+  // The routers of a project whose labels differ by host name the definition of their host, which must therefore stay closed.
+  const yields = ({ name, from, kept }: DefinitionInForce): boolean =>
+    kept?.fault === HANDED_OVER &&
+    projectByHost(from) === undefined &&
+    all.some((other: DefinitionInForce) => other.name === name && other.kept?.fault !== HANDED_OVER)
+  return all.filter((each) => !yields(each))
 }
 
 /** Returns the TCP middlewares that replace outdated ones of the document, by name. */
@@ -121,6 +103,36 @@ export function keptCalls(
     .filter(({ key }) => all.keys().some((label) => isLabelOf(key, label)))
     .flatMap(({ key }) => outdatedIn(all, key, node, facts)?.written?.labels ?? [])
     .flatMap((later) => callsInLabels({ ...labels, ...Object.fromEntries(later) }))
+}
+
+function replacementOf(
+  { name, value, from }: DefinitionInForce,
+  { project, inForce, written }: Outdated,
+  declared: readonly DefinitionInForce[],
+  facts: LoginFacts,
+): DefinitionInForce {
+  // A value that is a guard keeps the middleware apart from those of other projects.
+  const closed = (fault: string) => ({ name, from, value: CLOSING_TCP, kept: { fault } })
+  const { key, members, isBorrowed } = inForce
+  if (isBorrowed) return closed(HANDED_OVER)
+  if (members !== undefined) {
+    // Another project's middleware must not stand in for a member that this version lacks.
+    const lacking = members.find((member) => {
+      const own = inForceOf(project, `http.middlewares.${member}`, facts)
+      const isDeclared = declared.some(
+        (each) => each.name === member && projectOf(each.from.labels) === project,
+      )
+      return own !== undefined && !own.isBorrowed && !isDeclared
+    })
+    if (lacking !== undefined) return closed(`contains "${lacking}", which the version that runs lacks`)
+    // The harmless members of an earlier chain may be what that version needs, and those of the later one may not exist.
+    const chain = value.chain ? value : { chain: { middlewares: [...members] } }
+    return { name, from, value: chain, kept: { members } }
+  }
+  if (written === undefined) return closed('is in files that this host cannot read')
+  const replaced = writtenValue(from, key, written, facts)
+  if (replaced === null) return closed('has a mistake')
+  return { name, from, value: withOwnCall(replaced, project, written), kept: {} }
 }
 
 /** Returns null if a container has the definition that is in force, or if none is. */

@@ -7,6 +7,7 @@ import { until } from '../../until.ts'
 import { startTraefik, visit, whileVisiting } from '../certificates/http-01/traefik.ts'
 import { Cluster } from '../cluster.ts'
 import { RealEngine } from '../docker/engine.ts'
+import { rollBackDefinitions } from './earlier-definition.ts'
 import { followSource, updateImages } from './unattended.ts'
 import { crashAfterLogin, rollBackGuard } from './ways-back.ts'
 
@@ -103,6 +104,7 @@ await t.test('an agent with Docker and Traefik', { timeout: 890_000 }, async (t)
   }
   await crashAfterLogin(t, site)
   await rollBackGuard(t, site)
+  await rollBackDefinitions(t, site)
   await followSource(t, site, engine)
   await updateImages(t, site, engine)
 

@@ -31,7 +31,7 @@ export class GuardLabelsReader {
   readonly #read = new Map<string, ReadGuard | null>()
   /** The definitions that were asked for while this node could not decrypt their files, by {@link idOf}. */
   readonly #locked = new Map<string, readonly [project: string, GuardDefinition]>()
-  readonly #seen = new WeakSet<Project>()
+  readonly #candidates = new WeakMap<Project, readonly GuardDefinition[]>()
   #recordCount = 0
   #reading: Promise<unknown> = Promise.resolve()
   #current: GuardLabels = this.#lookup()
@@ -76,15 +76,15 @@ export class GuardLabelsReader {
     const { store } = this.#with
     for (const [project, definition] of [...this.#locked.values()]) this.#want(project, definition)
     const records = [...store.projects.values.values()].filter(({ partOf }) => partOf === undefined)
-    const changed = records.filter((each) => !this.#seen.has(each))
+    const changed = records.filter((each) => !this.#candidates.has(each))
     if (changed.length === 0 && records.length === this.#recordCount) return
     this.#recordCount = records.length
-    const kept = new Set(records.flatMap((each) => this.#candidatesOf(each)).map(idOf))
+    for (const record of changed) this.#candidates.set(record, this.#candidatesOf(record))
+    const kept = new Set(records.flatMap((each) => this.#candidates.get(each) ?? []).map(idOf))
     for (const known of [this.#read, this.#locked])
       for (const id of known.keys()) if (!kept.has(id)) known.delete(id)
     for (const record of changed) {
-      this.#seen.add(record)
-      const definitions = this.#candidatesOf(record)
+      const definitions = this.#candidates.get(record) ?? []
       const overriding = record.versions.flatMap(({ shape }) => overridingDefinitions({ definitions }, shape))
       for (const each of [...overriding, ...definitions.filter(({ isVarying }) => isVarying)])
         this.#want(record.name, each)

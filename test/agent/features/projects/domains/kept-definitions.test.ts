@@ -147,6 +147,26 @@ t.test('the routes of other projects keep the guard that they borrow', async (t)
   t.same(await site.ways('a.test/'), ['closed'], "another project's member does not stand in")
 })
 
+t.test('a guard that was handed over to another project does not come back', async (t) => {
+  const site = await guardedSite(t)
+  await site.deploy(LEAKED)
+  const old = await site.containers()
+  await site.run(
+    requestOf(fileOf(service('sso', ['routers.sso.rule=Host(`sso.test`)', password('changed')]))),
+    {},
+    'next',
+  )
+  site.borrowed.add('pw')
+  await site.deploy(whole('pw'))
+  t.same([await guardsAt(site), (await site.plan(whole('pw'))).changesNothing], [NEW, true])
+  await site.rollback()
+  t.same(await guardsAt(site), NEW)
+  t.match(outcomeOf(site), /"pw" stays as a later deploy has defined it/)
+  t.same((await site.polled(old)).ways('a.test/'), ['closed'], 'while that project is down')
+  await site.confirm(LEAKED)
+  t.same(await guardsAt(site), OLD)
+})
+
 t.test('a new guard that is broken closes the route, until a deploy says otherwise', async (t) => {
   const site = await guardedSite(t)
   await site.deploy(LEAKED)

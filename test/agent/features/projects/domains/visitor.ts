@@ -35,10 +35,16 @@ const CLUSTER = new Map<string, JsonObject>([
 export async function guardedSite(t: Test) {
   const site = await splitSite(t)
   const { store } = site.context
+  /** The names that the plans take for guards of other projects. */
+  const borrowed = new Set<string>()
   site.context.surveyLogins = async () => ({
     ofCluster: new Set(CLUSTER.keys()),
     lacksFileProvider: async () => false,
-    middleware: async (name) => ({ isGuard: name !== 'zip', isUndefined: !CLUSTER.has(name), fault: null }),
+    middleware: async (name) => ({
+      isGuard: name !== 'zip',
+      isUndefined: !CLUSTER.has(name) && !borrowed.has(name),
+      fault: null,
+    }),
     faultOfLogin: async () => null,
   })
   const kept = keptGuardsView(store)
@@ -113,6 +119,7 @@ export async function guardedSite(t: Test) {
   }
   return {
     ...site,
+    borrowed,
     containers,
     polled,
     ways: async (...urls: string[]): Promise<string[]> => (await polled()).ways(...urls),
