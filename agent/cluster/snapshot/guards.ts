@@ -1,15 +1,16 @@
 /* A snapshot is one more way for an earlier version of a project to serve, so its records get the guards that the cluster has now. */
 
-import { type KeyRecord, textToKey } from '../../../consensus/client.ts'
+import { FEATURE_PREFIX, type KeyRecord, textToKey } from '../../../consensus/client.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
 import { guardsOf, joinedGuards, NO_GUARDS } from '../../../providers/projects/model/guards.ts'
 import type { Project } from '../../../providers/projects/model/project.ts'
 import { without } from '../../../providers/projects/model/record.ts'
 import type { ProjectGuards } from '../../../providers/projects/model/routing.ts'
-import { GUARDS_EXAMPLE, PROJECT_EXAMPLE } from '../../../providers/projects/model/store.ts'
+import { FORMER_GUARDS, GUARDS_EXAMPLE, PROJECT_EXAMPLE } from '../../../providers/projects/model/store.ts'
 import { withKeptGuards } from '../../../providers/projects/schedule/kept-guards.ts'
-import { FORMER_GUARDS_PREFIX } from '../../security/secrets/names.ts'
 import type { RestoreTarget } from './decision.ts'
+
+const FORMER_GUARDS_PREFIX = `${FEATURE_PREFIX}projects/${FORMER_GUARDS}`
 
 /** Returns the saved record of a project with the logins and closed ports that the cluster has for it, also after its removal. */
 export function withPresentGuards(record: KeyRecord, view: RestoreTarget['view']): KeyRecord {

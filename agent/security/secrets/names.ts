@@ -10,9 +10,6 @@ export const SECRET_NAMES_PREFIX = `${FEATURE_PREFIX}projects/secrets/`
 /** Where the records of projects lie. They name sealed values too. */
 export const PROJECTS_PREFIX = `${FEATURE_PREFIX}projects/projects/`
 
-/** Where the guards of removed projects are stored. */
-export const FORMER_GUARDS_PREFIX = `${FEATURE_PREFIX}projects/former-guards/`
-
 /** Where the backup policies are stored. They name the sealed passwords of their repositories. */
 export const BACKUP_POLICIES_PREFIX = `${FEATURE_PREFIX}projects/backups/`
 

@@ -70,6 +70,9 @@ export const SEALED = {
   given: 'project-given/',
 } as const
 
+/** Begins the keys of the guards of removed projects, below the prefix of the feature. */
+export const FORMER_GUARDS = 'former-guards/'
+
 /** The least that the stored guards of a removed project must have. */
 export const GUARDS_EXAMPLE = { routes: [{}], middlewares: [''], ports: [{}] }
 
@@ -168,7 +171,7 @@ export class ProjectStore {
       runs: `${keys.transient}runs/`,
       tags: `${keys.transient}tags/`,
       formerGroups: `${keys.backedUp}former-groups/`,
-      formerGuards: `${keys.backedUp}former-guards/`,
+      formerGuards: keys.backedUp + FORMER_GUARDS,
     }
     const records = <T>(prefix: string, example: object, { namesIn, upgrade }: RecordKind<T> = {}) => {
       const decode = ({ value }: KvEntry): T | null => {

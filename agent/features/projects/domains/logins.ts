@@ -8,21 +8,17 @@ import type { Analysis } from '../../../../providers/projects/spec/analyse.ts'
 import { isImageOf } from '../../../../providers/projects/spec/checks/own-tools.ts'
 import type { LoadedProject, LoadedService } from '../../../../providers/projects/spec/load.ts'
 import { Remarks } from '../../../../providers/projects/spec/remark.ts'
+import { type Labelled, objectsOf, whereOf } from '../../../../providers/projects/spec/routes/declared.ts'
 import { balancersOf, isHidden } from '../../../../providers/projects/spec/routes/own-labels.ts'
-import { readLabels } from '../../../../providers/traefik/instance/mistakes.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
-import { type Declared, declaredIn } from '../../../../providers/traefik/syntax/declared.ts'
 import { isGuard as isGuardItself, isGuardOrChain } from '../../../../providers/traefik/syntax/guards.ts'
 import { type JsonObject, objectAt, textsOf } from '../../../../providers/traefik/syntax/json.ts'
 import { ownName } from '../../../../providers/traefik/syntax/references.ts'
-import { NEWEST_RELEASE } from '../../../../providers/traefik/syntax/schema.ts'
 import { LEVEL, releasesOf } from '../../../cluster/levels/table.ts'
 import type { LoginSurvey, MiddlewareStanding } from '../../../contract/logins.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { containerNamesOf } from './container-names.ts'
 import { withRemarks } from './inquiry.ts'
-
-type Labelled = Declared & { readonly service: LoadedService }
 
 /** Adds the remarks about routes that will be closed, ways around a login, and `@file`. Records the files' guards in the shape. */
 export async function withLoginRemarks(
@@ -51,7 +47,7 @@ export async function withLoginRemarks(
 
 /** Lists the HTTP middlewares of the labels that may decide who gets in. */
 export function guardNamesOf({ services }: LoadedProject): readonly string[] {
-  const objects = [...services.values()].filter((each) => !isHidden(each)).flatMap(objectsOf)
+  const objects = [...services.values()].filter((each) => !isHidden(each)).flatMap(httpObjectsOf)
   const defined = objects.filter(({ kind }) => kind === 'middlewares')
   const harmless = new Set(defined.flatMap(({ name, value }) => (isGuardOrChain(value) ? [] : name)))
   const guards = defined.filter(
@@ -72,7 +68,7 @@ async function checkLogins(
   const services = [...loaded.services.values()]
   const routed = services.filter((each) => !isHidden(each))
   await checkFileReferences(services, survey, remarks)
-  const objects = routed.flatMap(objectsOf)
+  const objects = routed.flatMap(httpObjectsOf)
   const defined = objects.filter(({ kind }) => kind === 'middlewares')
   for (const each of defined.filter(({ name }) => survey.ofCluster.has(name)))
     remarks.note(
@@ -232,16 +228,6 @@ function noteOpenPorts(
   }
 }
 
-function objectsOf(service: LoadedService): readonly Labelled[] {
-  const labels = new Map([...service.labels].map(([label, { value }]) => [label, value]))
-  return declaredIn(readLabels(labels, NEWEST_RELEASE).config).flatMap((object) =>
-    object.section === 'http' ? { ...object, service } : [],
-  )
-}
-
-function whereOf({ service, key }: Labelled, field = ''): string {
-  const start = `traefik.${key}.${field}`.toLowerCase()
-  return (
-    [...service.labels].find(([label]) => label.toLowerCase().startsWith(start))?.[1].where ?? service.where
-  )
+function httpObjectsOf(service: LoadedService): readonly Labelled[] {
+  return objectsOf(service).filter(({ section }) => section === 'http')
 }

@@ -7,9 +7,9 @@ import { isRemoved, liveVersions, versionOf } from '../../../../providers/projec
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { ProjectShape, Version } from '../../../../providers/projects/model/version.ts'
 import { type Analysis, loadBundle } from '../../../../providers/projects/spec/analyse.ts'
-import type { LoadedProject, LoadedService } from '../../../../providers/projects/spec/load.ts'
+import type { LoadedProject } from '../../../../providers/projects/spec/load.ts'
 import { type Remark, Remarks } from '../../../../providers/projects/spec/remark.ts'
-import { isHidden } from '../../../../providers/projects/spec/routes/own-labels.ts'
+import { objectsOf, visibleServicesOf, whereOf } from '../../../../providers/projects/spec/routes/declared.ts'
 import { refuseIf } from '../api/requests.ts'
 import { withRemarks } from './inquiry.ts'
 
@@ -161,27 +161,30 @@ async function readRouters(
   }
 }
 
-function routersOf({ services }: LoadedProject, shape: ProjectShape): readonly Router[] {
-  return shape.services
-    .flatMap(({ name, isRouted }) => (isRouted ? (services.get(name) ?? []) : []))
-    .filter((service) => service.replicas > 0 && !isHidden(service))
-    .flatMap(routersOfService)
-}
-
-function routersOfService({ labels }: LoadedService): readonly Router[] {
-  const matching = (pattern: RegExp) =>
-    [...labels].flatMap(([label, { value, where }]) => {
-      const [, section, name] = pattern.exec(label) ?? []
-      return section && name ? { section: section.toLowerCase(), name, value, where } : []
+/** Lists the routers with a rule of the services that a shape has. A group has only some of its project's services. */
+function routersOf(loaded: LoadedProject, { services }: ProjectShape): readonly Router[] {
+  const routed = new Set(services.flatMap(({ name, isRouted }) => (isRouted ? name : [])))
+  return visibleServicesOf(loaded)
+    .filter(({ name }) => routed.has(name))
+    .flatMap((service) => {
+      const { routers = [], services: balancers = [] } = Object.groupBy(
+        objectsOf(service),
+        ({ kind }) => kind,
+      )
+      return routers
+        .filter(({ value }) => value.rule !== undefined)
+        .map((router) => ({
+          section: router.section,
+          name: router.name,
+          rule: String(router.value.rule).trim(),
+          where: whereOf(router, 'rule'),
+          services: new Map(
+            balancers
+              .filter(({ section }) => section === router.section)
+              .map((each) => [each.name, whereOf(each)]),
+          ),
+        }))
     })
-  const services = matching(/^traefik\.(http|tcp)\.services\.([^.]+)\./i)
-  return matching(/^traefik\.(http|tcp)\.routers\.([^.]+)\.rule$/i).map(({ value, ...router }) => ({
-    ...router,
-    rule: value.trim(),
-    services: new Map(
-      services.filter(({ section }) => section === router.section).map(({ name, where }) => [name, where]),
-    ),
-  }))
 }
 
 function rulesOf({ section, name }: Router, routers: readonly Router[]): readonly string[] {
