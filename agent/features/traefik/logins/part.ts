@@ -38,7 +38,11 @@ export function setUpLogins(
         return loaded || callers.length + stored.texts.size > 0 ? logins().follow(callers) : Infinity
       },
       failed: (err) => log.error({ err }, 'the calls of middlewares could not be followed'),
-      watch: (wake) => [catalog.store.onChange({ kind: 'services' }, wake), secrets.onChange(wake)],
+      watch: (wake) => [
+        catalog.store.onChange({ kind: 'services' }, wake),
+        secrets.onChange(wake),
+        views.guardLabels?.onChange(wake) ?? (() => {}),
+      ],
       timers,
     },
   )
