@@ -15,9 +15,17 @@ import { type JsonObject, newObject, objectAt, sameJson } from '../syntax/json.t
 import type { Labels } from '../syntax/labels.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { NAMED_ORIGIN } from '../targets/targets.ts'
+import type { TraefikDocument } from '../view/served.ts'
 import { type Call, callOf, callsInLabels } from './calls.ts'
-import { definitionDigest, type GuardDefinition, isLabelOf, type WrittenGuard } from './guard-definition.ts'
-import type { LoginFacts } from './middlewares.ts'
+import type { CallFacts } from './copies.ts'
+import {
+  definitionDigest,
+  type GuardDefinition,
+  type GuardLabels,
+  isLabelOf,
+  type WrittenGuard,
+} from './guard-definition.ts'
+import type { KeptGuards } from './kept-guards.ts'
 import { DEFINITIONS } from './users.ts'
 
 /** A middleware of one container's labels, as it is in force. */
@@ -37,7 +45,15 @@ export interface Replacement {
   readonly fault?: string
 }
 
-type KeptFacts = Pick<LoginFacts, 'kept' | 'guardLabels'>
+/** What a node knows about the definitions that are in force. */
+interface KeptFacts {
+  readonly kept?: ReadonlyMap<string, KeptGuards> | undefined
+  readonly guardLabels?: GuardLabels | undefined
+}
+
+interface DocumentFacts extends KeptFacts, Pick<CallFacts, 'options'> {
+  readonly document: Pick<TraefikDocument, 'parts' | 'objects'>
+}
 
 interface Outdated {
   readonly project: string
@@ -63,7 +79,7 @@ const TCP_DEFINITIONS = new Collector(
 )
 
 /** Returns the HTTP middlewares that labels define, once for each instance. */
-export function definitionsInForce(facts: LoginFacts): readonly DefinitionInForce[] {
+export function definitionsInForce(facts: DocumentFacts): readonly DefinitionInForce[] {
   const declared = atOnce(DEFINITIONS.from(facts.document.parts))
   const all = declared.map((each) => {
     const outdated = outdatedIn(each.from.labels, `http.middlewares.${each.name}`, nodeOf(each.from), facts)
@@ -78,7 +94,7 @@ export function definitionsInForce(facts: LoginFacts): readonly DefinitionInForc
 }
 
 /** Returns the TCP middlewares that replace outdated ones of the document, by name. */
-export function keptTcpMiddlewares(facts: LoginFacts): JsonObject {
+export function keptTcpMiddlewares(facts: DocumentFacts): JsonObject {
   const replaced = newObject()
   const served = facts.document.objects.get('tcp.middlewares')
   for (const { key, name, value, from } of atOnce(TCP_DEFINITIONS.from(facts.document.parts))) {
@@ -109,7 +125,7 @@ function replacementOf(
   { name, value, from }: DefinitionInForce,
   { project, inForce, written }: Outdated,
   declared: readonly DefinitionInForce[],
-  facts: LoginFacts,
+  facts: DocumentFacts,
 ): DefinitionInForce {
   // A value that is a guard keeps the middleware apart from those of other projects.
   const closed = (fault: string) => ({ name, from, value: CLOSING_TCP, kept: { fault } })
@@ -157,7 +173,7 @@ function writtenValue(
   { instance, labels, gone }: Contribution,
   key: string,
   written: WrittenGuard,
-  { options }: LoginFacts,
+  { options }: DocumentFacts,
 ): JsonObject | null {
   const others = [...labels].filter(([label]) => !isLabelOf(key, label))
   const definitions = written.labels.flatMap((later) => {

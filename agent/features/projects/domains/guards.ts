@@ -26,8 +26,8 @@ import type { ProjectsContext } from '../api/context.ts'
 import type { DeployLoss } from '../api/deploy/answers.ts'
 import type { DeployRequest } from '../api/deploy/request.ts'
 import { containerNamesOf } from './container-names.ts'
+import { keepsDefinitions } from './kept-guards.ts'
 import { guardNamesOf } from './logins.ts'
-import { keepsDefinitions } from './missing-guards.ts'
 
 type GuardsContext = Pick<ProjectsContext, 'store' | 'levels'> &
   Partial<Pick<ProjectsContext, 'surveyLogins'>>

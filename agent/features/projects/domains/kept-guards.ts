@@ -4,6 +4,13 @@ import type { Project } from '../../../../providers/projects/model/project.ts'
 import { versionOf } from '../../../../providers/projects/model/record.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { KeptGuards } from '../../../../providers/traefik/logins/kept-guards.ts'
+import { LEVEL } from '../../../cluster/levels/table.ts'
+import type { ProjectsContext } from '../api/context.ts'
+
+/** Tells whether the definitions of guards may be recorded. An older agent would deploy another password, and leave the recorded one in force. */
+export function keepsDefinitions({ levels }: Pick<ProjectsContext, 'levels'>): boolean {
+  return levels.refusal(LEVEL.newPoolItems) === null
+}
 
 /** Returns the function that tells the renderer of routes which must stay guarded, by project. It answers the same map until that changes. */
 export function keptGuardsView(store: ProjectStore): () => ReadonlyMap<string, KeptGuards> {

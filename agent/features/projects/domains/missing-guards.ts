@@ -2,13 +2,8 @@ import { projectOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { liveVersions } from '../../../../providers/projects/model/record.ts'
 import type { Version } from '../../../../providers/projects/model/version.ts'
-import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { ProjectsContext } from '../api/context.ts'
-
-/** Tells whether the definitions of guards may be recorded. An older agent would deploy another password, and leave the recorded one in force. */
-export function keepsDefinitions({ levels }: Pick<ProjectsContext, 'levels'>): boolean {
-  return levels.refusal(LEVEL.newPoolItems) === null
-}
+import { keepsDefinitions } from './kept-guards.ts'
 
 /** Returns the function that adds its guards to a live version from the history or from before 0.9.0. It reads files without any only once. */
 export function missingGuardsReader(

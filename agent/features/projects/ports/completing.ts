@@ -11,7 +11,8 @@ import { Loop } from '../../../../runtime/loop.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { ProjectsContext } from '../api/context.ts'
-import { keepsDefinitions, missingGuardsReader } from '../domains/missing-guards.ts'
+import { keepsDefinitions } from '../domains/kept-guards.ts'
+import { missingGuardsReader } from '../domains/missing-guards.ts'
 
 const RETRY_MS = 5000
 
