@@ -6,8 +6,9 @@
 
 import { abridged } from '../../../runtime/text.ts'
 import { whyBusy } from '../model/conflicts.ts'
-import type { CanaryProgress, Project } from '../model/project.ts'
+import type { Project } from '../model/project.ts'
 import { canaryPercent, establishedCopiesOf, stepsOf } from '../model/record.ts'
+import type { CanaryProgress } from '../model/strategy.ts'
 import { assign } from '../schedule/assigning.ts'
 import { type Cluster, isLost, serves } from '../schedule/cluster.ts'
 import { promoted } from '../schedule/commands.ts'

@@ -1,5 +1,6 @@
 import type { Logger } from 'pino'
-import type { DataPlace, Project, RestoredBackup } from '../model/project.ts'
+import type { RestoredBackup } from '../model/backups/restored.ts'
+import type { DataPlace, Project } from '../model/project.ts'
 import type { ProjectStore } from '../model/store.ts'
 import type { DataMarks } from './mark-files.ts'
 import type { MoveHelpers } from './move/helpers.ts'

@@ -8,7 +8,8 @@
 
 import type { QueueState, TaskResult } from '../../schedules/queue.ts'
 import type { CopyDiagnosis, RolloutAbort } from './diagnosis.ts'
-import type { ChangeOutcome, HandledRevision, Project } from './project.ts'
+import type { HandledRevision } from './followed-source.ts'
+import type { ChangeOutcome, Project } from './project.ts'
 import type { CopyReport } from './report.ts'
 import type { Version } from './version.ts'
 

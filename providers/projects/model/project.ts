@@ -2,14 +2,15 @@
 
 import type { NodeValues } from '../../compose/formula.ts'
 import type { AutoUpdate } from './auto-update.ts'
-import type { TargetAccess } from './backups/policy.ts'
-import type { StoredBackup } from './backups/tags.ts'
+import type { RestoredBackup } from './backups/restored.ts'
 import type { RolloutAbort } from './diagnosis.ts'
+import type { FollowedSource } from './followed-source.ts'
 import type { PoolMoveKind } from './operation.ts'
 import type { PortClaim } from './ports/ranges.ts'
 import type { Release } from './release.ts'
 import type { ProjectGuards } from './routing.ts'
 import type { Standby } from './standby.ts'
+import type { CanaryProgress, Strategy } from './strategy.ts'
 import type { Version } from './version.ts'
 
 /** The hosts that may run a project. */
@@ -123,32 +124,6 @@ export interface Assignment {
   readonly isChosen?: true
   /** The host was told to run without the guard, and has not confirmed anything else since. */
   readonly mayRunUnguarded?: true
-}
-
-/** How a new version gets its requests. */
-export type Strategy =
-  | { readonly kind: 'rolling' }
-  | { readonly kind: 'canary'; readonly percent: number; readonly steps?: CanarySteps }
-  | { readonly kind: 'keep-old' }
-
-/** Makes a canary advance, and be promoted or rolled back, without a user. */
-export interface CanarySteps {
-  /** The percentages that follow the first. */
-  readonly later: readonly number[]
-  /** How long each percentage is watched at least. */
-  readonly stepMs: number
-}
-
-/** How far a canary with steps is. */
-export interface CanaryProgress {
-  /** The number of steps before the current one. */
-  readonly passed: number
-  /** The latest figures, or what the step waits for. */
-  readonly text: string
-  /** Since when the step waits for something other than its time, in milliseconds since 1970. */
-  readonly heldSinceMs?: number
-  /** The last step has passed too, with the figures in `text`. */
-  readonly isAccepted?: true
 }
 
 /** The change from one version to another. */
@@ -265,34 +240,6 @@ export interface FailedStart {
   readonly together?: readonly string[]
 }
 
-/** The backup that a move restores. */
-export interface RestoredBackup
-  extends Pick<StoredBackup, 'id' | 'atMs' | 'snapshot' | 'bytes' | 'generation'> {
-  readonly target: TargetAccess
-  /** The name of the project that was backed up. */
-  readonly repository: string
-  /** The version of this record that becomes current together with the data. */
-  readonly version: number
-  /** False if neither the backup nor the project has local data, so that no copy has to stop. */
-  readonly hasData: boolean
-  /** The host `from` was lost when the user asked for the restore, which vouches that it runs nothing. */
-  readonly isSourceWrittenOff: boolean
-  /** The user has left files out of the backup, so the replaced data may have their only copy. */
-  readonly hasExclusions: boolean
-  /** The data that a removed project of this name has left: their hosts, and the places in words. */
-  readonly replaces?: { readonly nodes: readonly string[]; readonly text: string }
-  /** The host whose copy is restored, if the record has no copy that `Move.from` could name. */
-  readonly origin?: string
-  /** The groups of a split project that take each step together, including this one. */
-  readonly together?: readonly string[]
-  /** The backup has the data of another group, and gives this one only its version. */
-  readonly isOfOtherGroup?: true
-  /** The number of the copy that has written the data. */
-  readonly copyNumber?: number
-  /** An error in a dump does not fail the restore. */
-  readonly ignoresLoadErrors?: true
-}
-
 /** How a rollout or a move has ended. An aborted rollout also has the fields of `RolloutAbort`. */
 export interface ChangeOutcome extends Partial<RolloutAbort> {
   /** The number of the version, or the id of the move. */
@@ -315,42 +262,6 @@ export interface ChangeOutcome extends Partial<RolloutAbort> {
   readonly isWithdrawn?: true
   /** The project has gone back to the host and the data that it had before this change. */
   readonly isUndone?: true
-}
-
-/** What has become of a revision of a source that a project follows. */
-export interface HandledRevision {
-  /** Its id. */
-  readonly revision: string
-  /** Why the revision was refused, one line for each reason. */
-  readonly refusals: readonly string[]
-  /** The refusals have `${NAME}` in place of the values of variables. Those of earlier releases may quote a password. */
-  readonly isMasked?: true
-  /** How often it was refused. */
-  readonly tries?: number
-  /** When it is tried again, in milliseconds since 1970. */
-  readonly retryAtMs?: number
-  /** A rollback has passed it over. */
-  readonly isSkipped?: true
-}
-
-/** The source whose revisions are deployed. */
-export interface FollowedSource {
-  readonly source: string
-  /** The folder of the project within the source, or its Compose file. */
-  readonly path: string
-  /** As with `-f`. */
-  readonly files: readonly string[]
-  readonly strategy: Strategy
-  /** Present if the images of each revision are built. `on` is the host of `--build-on`. */
-  readonly build?: { readonly on?: string }
-  /** Names the sealed variables and logins that each revision gets. */
-  readonly given: string
-  /** The version that the last accepted revision has made or found; null if that is to be tried again. */
-  readonly version: number | null
-  /** The `file:line` of each `x-constellation` that the last accepted revision has in a file that is not read. Absent if there is none. */
-  readonly unread?: readonly string[]
-  /** The last revision that was looked at. */
-  readonly taken: HandledRevision | null
 }
 
 /** The record of a project: everything that the cluster has decided about it. It is stored in one key, so each change is atomic. */
@@ -445,21 +356,6 @@ export const PROJECT_ADDRESS =
 
 /** The form of a value of `--middleware`: `NAME` or `DOMAIN=NAME`. */
 export const MIDDLEWARE_ENTRY = /^([a-z0-9.-]{1,253}=)?[\w-]{1,100}(@[a-z]{1,20})?$/
-
-/** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */
-export const RUNS_PROJECTS = 'projects'
-
-/** The field of a node's meta that says that it can mount sources. Any other host would start a container on an empty volume. */
-export const MOUNTS_SOURCES = 'mounts'
-
-/** The field of a node's meta that says that its engine has no addresses left for another network. */
-export const LACKS_ADDRESSES = 'pools-full'
-
-/** The field of a node's meta that lists the networks in which it can add addresses. It is absent without CAP_NET_ADMIN. */
-export const ADDRESS_NETWORKS = 'nets'
-
-/** The field of a node's meta that has the memory of its host, in MiB. */
-export const MEMORY_MIB = 'mem'
 
 /** The remedy for an engine that has no addresses left. */
 export const MORE_ADDRESSES =

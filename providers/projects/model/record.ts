@@ -1,13 +1,6 @@
 import { onFirstUse } from '../../../runtime/on-first-use.ts'
-import type {
-  Assignment,
-  CanarySteps,
-  ChangeOutcome,
-  Placement,
-  Project,
-  Rollout,
-  Strategy,
-} from './project.ts'
+import type { Assignment, ChangeOutcome, Placement, Project, Rollout } from './project.ts'
+import type { CanarySteps, Strategy } from './strategy.ts'
 import type { Version } from './version.ts'
 
 /* Pure functions that read the record of a project or return a changed record. They need no knowledge of the cluster. */

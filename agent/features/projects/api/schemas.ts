@@ -3,8 +3,8 @@ import {
   type HostSelector,
   type Placement,
   PROJECT_ADDRESS,
-  type Strategy,
 } from '../../../../providers/projects/model/project.ts'
+import type { Strategy } from '../../../../providers/projects/model/strategy.ts'
 import { nullable } from '../../../http/base/schemas.ts'
 
 /* The parts that the bodies of requests and answers share. */

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-import type { Strategy } from '../../../../providers/projects/model/project.ts'
+import type { Strategy } from '../../../../providers/projects/model/strategy.ts'
 import { CliError } from '../../../cli/errors.ts'
 import { percent } from '../cli/values.ts'
 

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { KvOperation } from '../../../../consensus/client.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
+import type { FollowedSource } from '../../../../providers/projects/model/followed-source.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
-import type { FollowedSource, Project } from '../../../../providers/projects/model/project.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { versionOf, without } from '../../../../providers/projects/model/record.ts'
 import {
   deployCommandOf,

@@ -1,5 +1,5 @@
 import type { MoveAttempt } from '../../data/move/steps.ts'
-import type { RestoredBackup } from '../../model/project.ts'
+import type { RestoredBackup } from '../../model/backups/restored.ts'
 import type { BackupHost } from '../backup-host.ts'
 import type { PendingRestores } from './pending.ts'
 

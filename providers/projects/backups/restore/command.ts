@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { hostsOfSeparated } from '../../data/account/sharing.ts'
+import type { RestoredBackup } from '../../model/backups/restored.ts'
 import type { StoredBackup } from '../../model/backups/tags.ts'
 import { itemText } from '../../model/data-keys.ts'
 import { ProjectError } from '../../model/errors.ts'
@@ -10,7 +11,7 @@ import { withExclusions } from '../../model/pool-contents.ts'
 import { isPooled, poolName } from '../../model/pooled.ts'
 import { withPresentClaims } from '../../model/ports/claims.ts'
 import { type Forwarding, forwardingOf } from '../../model/ports/wishes.ts'
-import type { Move, Project, RestoredBackup } from '../../model/project.ts'
+import type { Move, Project } from '../../model/project.ts'
 import {
   copiesOf,
   hasDataByHost,

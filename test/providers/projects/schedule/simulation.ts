@@ -1,6 +1,7 @@
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
-import type { Move, Placement, Strategy } from '../../../../providers/projects/model/project.ts'
+import type { Move, Placement } from '../../../../providers/projects/model/project.ts'
 import { copiesOf, copiesWanted, versionOf } from '../../../../providers/projects/model/record.ts'
+import type { Strategy } from '../../../../providers/projects/model/strategy.ts'
 import type { DataItem } from '../../../../providers/projects/model/version.ts'
 import { currentReport, isLost } from '../../../../providers/projects/schedule/cluster.ts'
 import {

@@ -1,4 +1,4 @@
-import type { Strategy } from '../../../../../providers/projects/model/project.ts'
+import type { Strategy } from '../../../../../providers/projects/model/strategy.ts'
 import { dataName } from '../../../../../providers/projects/model/version.ts'
 import { BACKUP_SETTINGS } from '../../../../../providers/projects/spec/settings/table.ts'
 import { formatGoDuration } from '../../../../../runtime/duration.ts'
