@@ -35,9 +35,7 @@ export class KernelRules {
     if (isRouted && !wereLost && areInPlace && JSON.stringify(rules) === JSON.stringify(this.#written)) return
     await writeFile(this.#mark, '')
     if (!isRouted) await ip([`route replace ${ROUTE}`])
-    await replaceRules(found, (table) =>
-      rules[table].map((rule) => `${FIRST_JUMPS.includes(rule) ? '-I' : '-A'} ${rule}`),
-    )
+    await replaceRules(found, rules)
     this.#written = rules
   }
 
@@ -45,7 +43,7 @@ export class KernelRules {
   async remove(): Promise<void> {
     if (!existsSync(this.#mark)) return
     if (await hasRoute()) await ip([`route delete ${ROUTE}`])
-    await replaceRules(await readRules(), () => CHAINS.map((chain) => `-X ${chain}`))
+    await replaceRules(await readRules(), { nat: [], raw: [], mangle: [] })
     await rm(this.#mark, { force: true })
   }
 }
@@ -61,13 +59,19 @@ async function hasRoute(): Promise<boolean> {
 async function readRules(): Promise<Rules> {
   const read = async (table: Table): Promise<readonly string[]> =>
     (await runTool('iptables-nft-save', ['-t', table])).match(/(?<=^-A ).*/gm) ?? []
-  const [nat, raw] = await Promise.all([read('nat'), read('raw')])
-  return { nat, raw }
+  // Few hosts need `mangle`, so one whose table cannot be read still forwards its ports.
+  const [nat, raw, mangle] = await Promise.all([read('nat'), read('raw'), read('mangle').catch(() => [])])
+  return { nat, raw, mangle }
 }
 
-/** Empties our chains, deletes the jumps to them and runs the commands, in one transaction for each table. */
-async function replaceRules(found: Rules, commands: (table: Table) => readonly string[]): Promise<void> {
-  const lines = TABLES.flatMap((table) => [
+/** Replaces our rules, in one transaction for each table. A table without any loses our chains too. */
+async function replaceRules(found: Rules, wanted: Rules): Promise<void> {
+  const commands = (table: Table): readonly string[] =>
+    wanted[table].length === 0
+      ? CHAINS.map((chain) => `-X ${chain}`)
+      : wanted[table].map((rule) => `${FIRST_JUMPS.includes(rule) ? '-I' : '-A'} ${rule}`)
+  const isUsed = wanted.mangle.length > 0 || found.mangle.some(isOurs)
+  const lines = TABLES.filter((table) => table !== 'mangle' || isUsed).flatMap((table) => [
     `*${table}`,
     ...CHAINS.map((chain) => `:${chain} - [0:0]`),
     ...found[table]

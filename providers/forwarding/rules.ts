@@ -22,10 +22,12 @@ export const CHAINS: readonly string[] = Object.values(CHAIN)
 export const FIRST_JUMPS: readonly string[] = ['PREROUTING', 'OUTPUT'].map(
   (chain) => `${chain} -j ${CHAIN.first}`,
 )
+/** No client of a provider's address comes from these networks. The last is that of carrier-grade NAT and Tailscale. */
+const PRIVATE_RANGES = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10']
 const DOCKER_BRIDGES = ['docker0', 'br-+']
 
 /** `nat` is written first. Otherwise a packet could create a conntrack entry without the redirect in a new zone. */
-export const TABLES = ['nat', 'raw'] as const
+export const TABLES = ['nat', 'raw', 'mangle'] as const
 export type Table = (typeof TABLES)[number]
 
 /** The rules of each table, as the arguments of `iptables -A`. */
@@ -48,6 +50,8 @@ export interface Places {
   readonly innerPort: number
   /** The own address at which other hosts probe `innerPort`; null if there is none. */
   readonly probeAddress: string | null
+  /** The host's own address if a provider delivers a floating address to it, and the public addresses of the members. */
+  readonly shared?: { readonly address: string; readonly members: readonly string[] }
 }
 
 /** Returns the floating addresses that forward at least one of the ports. */
@@ -56,7 +60,7 @@ export function addressesOf(ports: readonly Pick<RedirectedPort, 'addresses'>[])
 }
 
 /** Returns all rules for these ports. */
-export function rulesFor(all: readonly RedirectedPort[], { innerPort, probeAddress }: Places): Rules {
+export function rulesFor(all: readonly RedirectedPort[], { innerPort, probeAddress, shared }: Places): Rules {
   const ports = all.filter(({ addresses }) => addresses.length > 0)
   const [diverted, closed] = [reservations(all, true), reservations(all, false)]
   const redirect = (port: number): string => `-j DNAT --to-destination ${innerAddress(port)}:${innerPort}`
@@ -67,9 +71,16 @@ export function rulesFor(all: readonly RedirectedPort[], { innerPort, probeAddre
       : port.addresses.map((address) => `${chain} -d ${address} ${match(port)} ${action}`)
   const udp = ports.filter(({ protocol }) => protocol === 'udp')
   const probed = probeAddress === null ? [] : (['tcp', 'udp'] as const)
+  // Only the source tells whether a client has asked for the host itself, at which the later project must still answer.
+  const exemptions = shared
+    ? [...PRIVATE_RANGES, ...shared.members].map(
+        (source) => `${CHAIN.first} -s ${source} -d ${shared.address} -j RETURN`,
+      )
+    : []
+  const reservedUdp = reservations(udp, true)
   return {
     nat: [
-      ...(diverted.length > 0 ? FIRST_JUMPS : []),
+      ...(diverted.length > 0 ? [...FIRST_JUMPS, ...exemptions] : []),
       ...diverted.map((packets) => `${CHAIN.first} ${packets} -g ${CHAIN.agent}`),
       ...sortingRules(ports, addresses),
       ...ports.flatMap((each) => atItsAddresses(CHAIN.agent, each, redirect(each.port))),
@@ -84,18 +95,43 @@ export function rulesFor(all: readonly RedirectedPort[], { innerPort, probeAddre
       // This table comes before the redirect, so these packets were sent to an inner address directly.
       `${CHAIN.prerouting} -d ${INNER_RANGE} ! -i lo -j DROP`,
       `${CHAIN.output} -d ${INNER_RANGE} -j DROP`,
-      ...closed.flatMap((packets) =>
-        [CHAIN.prerouting, CHAIN.output].map((chain) => `${chain} ${packets} -j DROP`),
-      ),
+      ...(closed.length + reservedUdp.length > 0
+        ? [...[CHAIN.prerouting, CHAIN.output].map((chain) => `${chain} -j ${CHAIN.first}`), ...exemptions]
+        : []),
+      ...closed.map((packets) => `${CHAIN.first} ${packets} -j DROP`),
+      // A packet keeps the first zone that it gets.
+      ...reservedUdp.map((packets) => `${CHAIN.first} ${packets} -g ${CHAIN.agent}`),
       `${CHAIN.prerouting} ! -p udp -j RETURN`,
       `${CHAIN.output} ! -p udp -j RETURN`,
-      ...reservations(udp, true).map((packets) => `${CHAIN.prerouting} ${packets} -g ${CHAIN.agent}`),
       ...sortingRules(udp, addresses),
       // NAT decides once for each conntrack entry, and a UDP client can keep its entry alive for ever. Another zone has other entries.
       ...udp.flatMap((each) => atItsAddresses(CHAIN.agent, each, `-j CT --zone-orig ${each.zone}`)),
       ...udp.flatMap((each) => atItsAddresses(CHAIN.host, each, `-j CT --zone-orig ${each.zone + 1}`)),
     ],
+    mangle: diverted.length > 0 ? misdirectedRules(ports, shared) : [],
   }
+}
+
+/**
+ * Returns the rules that drop a connection for a reserved port that another program has redirected. If Docker uses `iptables-legacy` or
+ * nftables itself, the kernel asks the NAT rules that were loaded last first, and no jump of ours can come before those.
+ */
+function misdirectedRules(ports: readonly RedirectedPort[], shared: Places['shared']): readonly string[] {
+  const sources = shared ? [...PRIVATE_RANGES, ...shared.members] : []
+  return [
+    `POSTROUTING ! -d ${INNER_RANGE} -m conntrack --ctstate DNAT --ctdir ORIGINAL -j ${CHAIN.first}`,
+    ...sources.map(
+      (source) => `${CHAIN.first} -s ${source} -m conntrack --ctorigdst ${shared?.address} -j RETURN`,
+    ),
+    ...ports.flatMap(({ protocol, port, addresses, reservedAt = [] }) =>
+      reservedAt
+        .filter((address) => addresses.includes(address))
+        .map(
+          (address) =>
+            `${CHAIN.first} -p ${protocol} -m conntrack --ctorigdst ${address} --ctorigdstport ${port} -j DROP`,
+        ),
+    ),
+  ]
 }
 
 /** Returns a match for each address at which a port is reserved, among those that forward it or among the others. */

@@ -2,7 +2,7 @@
 
 import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
 
-const reason = unavailable(['iptables-nft', 'iptables-legacy', 'ss', 'nsenter', 'python3'])
+const reason = unavailable(['iptables-nft', 'iptables-legacy', 'nft', 'ss', 'nsenter', 'python3'])
 if (reason !== null) {
   const { default: t } = await import('tap')
   t.test('forwarded ports in the kernel', { skip: reason }, () => {})

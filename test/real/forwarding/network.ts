@@ -1,4 +1,4 @@
-/* This namespace is a host with two floating addresses, a neighbour in its LAN, and a container. */
+/* This namespace is a host with two floating addresses, a neighbour in its LAN, a visitor from the internet, and a container. */
 
 import assert from 'node:assert'
 import { execSync, spawn } from 'node:child_process'
@@ -38,8 +38,9 @@ async function peerAt(bridge: string, network: string): Promise<Peer> {
   }
 }
 
-export const [neighbour, container] = await Promise.all([
+export const [neighbour, visitor, container] = await Promise.all([
   peerAt('lan', '10.1.0'),
+  peerAt('wan', '203.0.113'),
   peerAt('docker0', '172.17.0'),
 ])
 sh(`ip address add ${FLOATING}/32 dev lan; ip address add ${SECOND}/32 dev lan

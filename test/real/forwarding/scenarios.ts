@@ -8,7 +8,7 @@ import { Redirect, type WantedPort } from '../../../providers/forwarding/redirec
 import type { PortForwarder } from '../../../providers/reach/forwarding/types.ts'
 import { forwardingMark } from '../../../runtime/runtime-directory.ts'
 import { until } from '../../until.ts'
-import { container, FLOATING, neighbour, OWN, type Peer, SECOND, sh } from './network.ts'
+import { container, FLOATING, neighbour, OWN, type Peer, SECOND, sh, visitor } from './network.ts'
 import { ask, listen } from './peer.ts'
 
 const PLACES = { innerPort: 8515, probeAddress: OWN }
@@ -24,7 +24,9 @@ const FORWARDER: PortForwarder = {
 const folder = t.testdir()
 const itself: Peer = (_, ...args) => ask(...args)
 const kernelState = (): string =>
-  sh('iptables-nft -t nat -S; iptables-nft -t raw -S; ip -4 route show table local')
+  sh(
+    'iptables-nft -t nat -S; iptables-nft -t raw -S; iptables-nft -t mangle -S; ip -4 route show table local',
+  )
 
 function wanted(port: number, more: Partial<WantedPort> = {}): WantedPort[] {
   return (['tcp', 'udp'] as const).map((protocol) => ({
@@ -52,7 +54,7 @@ async function answer(peer: Peer, port: number, host = FLOATING): Promise<string
 
 t.before(async () => {
   await container('listen', 'container', 80)
-  for (const peer of [neighbour, container])
+  for (const peer of [neighbour, visitor, container])
     await until(async () => (await answer(peer, 1)) === 'ECONNREFUSED')
 })
 
@@ -163,6 +165,72 @@ t.test("a later project's container gets no client of a reserved port", async (t
   publish('-D')
 })
 
+t.test(
+  "where a provider delivers its address to the host's own, the source tells the clients apart",
+  async (t) => {
+    const redirect = redirectFor(t)
+    const publish = (verb: string): string =>
+      sh(`for chain in 'PREROUTING ! -i docker0' OUTPUT; do for p in tcp udp; do
+      iptables-nft -t nat ${verb} $chain -p $p --dport 60 -j DNAT --to 172.17.0.2:80; done; done`)
+    const keep = (addresses: readonly string[], members: readonly string[] = []) =>
+      redirect.keep(wanted(60, { isHere: true, addresses, reservedAt: [OWN] }), {
+        ...PLACES,
+        shared: { address: OWN, members },
+      })
+    publish('-A')
+    t.teardown(() => void publish('-D'))
+    t.teardown(await listen('proxy', 60))
+    t.equal(await answer(visitor, 60, OWN), 'container sees 203.0.113.2')
+    for (const [addresses, expected] of [
+      [[OWN], 'app 60'],
+      [[], 'silence'],
+    ] as const) {
+      t.same(await keep(addresses), [])
+      t.equal(await answer(visitor, 60, OWN), expected)
+      t.equal(await answer(neighbour, 60, OWN), 'container sees 10.1.0.2')
+      t.equal(await answer(itself, 60, OWN), `container sees ${OWN}`)
+    }
+    await keep([OWN], ['203.0.113.2'])
+    t.equal(await answer(visitor, 60, OWN), 'container sees 203.0.113.2', 'a member with a public address')
+  },
+)
+
+t.test('a later project gets no client either if Docker does not use iptables-nft', async (t) => {
+  const legacy = (
+    verb: string,
+    port: number,
+  ): string => `for chain in 'PREROUTING ! -i docker0' OUTPUT; do for p in tcp udp; do
+    iptables-legacy -t nat ${verb} $chain -p $p --dport ${port} -j DNAT --to 172.17.0.2:80; done; done`
+  const nft = (port: number, priority: number): string => `nft 'add table ip docker${port}
+    ${['prerouting', 'output']
+      .map(
+        (hook) => `add chain ip docker${port} ${hook} { type nat hook ${hook} priority ${priority}; }
+    add rule ip docker${port} ${hook} meta l4proto { tcp, udp } th dport ${port} dnat to 172.17.0.2:80`,
+      )
+      .join('\n')}'`
+  // Of equal priorities the kernel asks the chain that was loaded last first. Earlier tests have loaded ours, and then that of iptables-legacy.
+  const backends = [
+    { port: 61, publish: legacy('-A', 61), remove: legacy('-D', 61), expected: 'silence' },
+    { port: 62, publish: nft(62, -100), remove: 'nft delete table ip docker62', expected: 'silence' },
+    { port: 63, publish: nft(63, -99), remove: 'nft delete table ip docker63', expected: 'app 63' },
+  ]
+  const redirect = redirectFor(t)
+  for (const { port, publish, remove, expected } of backends) {
+    sh(publish)
+    const stopProxy = await listen('proxy', port)
+    t.equal(await answer(neighbour, port), 'container sees 10.1.0.2')
+    t.same(await redirect.keep(wanted(port, { isHere: true, reservedAt: [FLOATING] }), PLACES), [])
+    t.same(
+      await Promise.all([neighbour, itself].map((peer) => answer(peer, port))),
+      [expected, expected],
+      publish,
+    )
+    t.equal(await answer(neighbour, port, OWN), 'container sees 10.1.0.2')
+    stopProxy()
+    sh(remove)
+  }
+})
+
 t.test('one open port of the firewall serves a range, and the probe tells whether it is open', async (t) => {
   const range = Array.from({ length: 500 }, (_, index) => wanted(10_000 + index)).flat()
   t.same(await redirectFor(t).keep(range, PLACES), [])
@@ -207,7 +275,7 @@ t.test('a port without a rule or a listener is reported, and tried again', async
 t.test('nothing is left after a stop or a crash', async (t) => {
   const before = kernelState()
   t.notMatch(before, /CONSTELLATION|247\.83/)
-  await redirectFor(t).keep(wanted(58), PLACES)
+  await redirectFor(t).keep(wanted(58, { reservedAt: [FLOATING] }), PLACES)
   t.not(kernelState(), before)
   const afterStop = join(import.meta.dirname, '../../../providers/floating-address/main.ts')
   sh(`RUNTIME_DIRECTORY=${folder} ${process.execPath} ${afterStop}`)

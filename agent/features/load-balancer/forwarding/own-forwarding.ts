@@ -4,6 +4,8 @@ import { isLoopback } from '../../../../discovery/host-port.ts'
 import { type Port, type PortProblem, portName } from '../../../../providers/forwarding/port.ts'
 import { probe } from '../../../../providers/forwarding/probe.ts'
 import { Redirect } from '../../../../providers/forwarding/redirect.ts'
+import type { Places } from '../../../../providers/forwarding/rules.ts'
+import { isPublic } from '../../../../providers/node-facts/addresses.ts'
 import type { ForwardedPort } from '../../../../providers/projects/model/ports/fates.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -92,9 +94,6 @@ export class OwnForwarding {
     const arrivals = (addresses: readonly string[]): string[] => [
       ...new Set(addresses.map((address) => arrivalAddress(options(), address))),
     ]
-    // A provider may deliver its address to the host's own one, at which the other project must still answer.
-    const reservable = (): string[] =>
-      arrivals(options().addresses).filter((address) => address !== hostOf(membership.local().address))
     this.#problems = await this.#redirect.keep(
       this.#ports.map((each) => {
         const publishers = published.get(portName(each)) ?? []
@@ -103,15 +102,24 @@ export class OwnForwarding {
           ...each,
           addresses: arrivals(each.addresses),
           isHere: publishers.length > 0,
-          ...(hasRival && { reservedAt: reservable() }),
+          ...(hasRival && { reservedAt: arrivals(options().addresses) }),
         }
       }),
-      { innerPort: options().forwardPort, probeAddress: addressForVisitors(this.#host) },
+      { innerPort: options().forwardPort, probeAddress: addressForVisitors(this.#host), ...this.#shared() },
     )
     const taken = this.#problems.filter(({ cause }) => cause === 'taken').map(portName)
     this.#takenSinceMs = new Map(taken.map((name) => [name, this.#takenSinceMs.get(name) ?? nowMs]))
     this.#lookedAtMs = nowMs
     return LOOK_MS
+  }
+
+  /** Tells the rules if a provider delivers a floating address to the address at which the members reach this host. */
+  #shared(): Pick<Places, 'shared'> {
+    const { options, membership } = this.#host
+    const address = hostOf(membership.local().address)
+    if (!options().localAddresses.includes(address)) return {}
+    const all = [address, ...membership.members().map((member) => hostOf(member.address))]
+    return { shared: { address, members: [...new Set(all)].filter((each) => isPublic(each, 4)).sort() } }
   }
 
   /** Docker listens seconds before it reports that a project's container runs, so a later look has to confirm that a port is taken. */

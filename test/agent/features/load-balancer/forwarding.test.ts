@@ -86,7 +86,7 @@ t.test('a port counts as taken only once a look 5 s later confirms that', async 
       views: { portForwarder: {} },
       descriptors: { carried: { listeners: 10 } },
       options: () => ({ addresses: ADDRESSES, ports: [], command: [], localAddresses: [] }),
-      membership: { local: () => ({ meta: { floats: '01' } }), members: () => [] },
+      membership: { local: () => ({ address: '10.0.0.2:7946', meta: { floats: '01' } }), members: () => [] },
       mesh: { neighbours: () => [] },
       reports: { offer() {} },
       clock: { now: () => world.nowMs },
@@ -115,7 +115,7 @@ t.test(
   async (t) => {
     const calls = t.capture(Redirect.prototype, 'keep', async () => [])
     t.capture(Redirect.prototype, 'remove', async () => {})
-    const reservedAt = async (node: string, publishers: readonly string[], localAddresses: string[] = []) => {
+    const kept = async (node: string, publishers: readonly string[], localAddresses: string[] = []) => {
       const bindings = [{ protocol: 'tcp', hostPort: 22, hostIp: '0.0.0.0' }]
       const containerOf = (name: string) => ({
         labels: { 'constellation.project': name },
@@ -131,7 +131,7 @@ t.test(
           options: () => ({ addresses: ADDRESSES, ports: [], command: [], localAddresses }),
           membership: {
             local: () => ({ address: '10.0.0.2:7946', meta: { floats: '01' } }),
-            members: () => [],
+            members: () => [{ address: '10.0.0.3:7946' }, { address: '203.0.113.7:7946' }],
           },
           mesh: { neighbours: () => [] },
           reports: { offer() {} },
@@ -142,12 +142,20 @@ t.test(
       own.set([{ ...SSH, addresses: ADDRESSES.slice(0, 1), rivalHosts: ['n2'] }])
       await setImmediate()
       await own.stop()
-      return calls()[0].args[0][0].reservedAt
+      const [[{ reservedAt }], { shared }] = calls()[0].args
+      return { reservedAt, shared }
     }
+    const reservedAt = async (node: string, publishers: readonly string[]) =>
+      (await kept(node, publishers)).reservedAt
     t.same(await reservedAt('n2', []), ADDRESSES, 'before the container starts')
     t.same(await reservedAt('n2', ['later']), ADDRESSES)
     t.equal(await reservedAt('n2', ['git']), undefined)
     t.equal(await reservedAt('n1', []), undefined)
-    t.same(await reservedAt('n2', [], ['10.0.0.2']), ['10.0.0.51'], "never at the host's own address")
+    t.equal((await kept('n2', [], ['10.10.0.7'])).shared, undefined)
+    t.same(
+      await kept('n2', [], ['10.0.0.2']),
+      { reservedAt: ['10.0.0.2', '10.0.0.51'], shared: { address: '10.0.0.2', members: ['203.0.113.7'] } },
+      "at the host's own address, the members are told apart from the clients",
+    )
   },
 )
