@@ -1,3 +1,4 @@
+import type { LoginFacts } from '../../providers/traefik/logins/middlewares.ts'
 import type { JsonObject } from '../../providers/traefik/syntax/json.ts'
 import type { Additions } from '../../providers/traefik/view/additions.ts'
 import type { TraefikDocument } from '../../providers/traefik/view/served.ts'
@@ -8,7 +9,7 @@ export interface LoginViews {
   /** What a poller receives in addition to a document. It is cheap while nothing changes. */
   additions(
     document: Pick<TraefikDocument, 'parts' | 'objects'>,
-    isOnHostNetwork: boolean,
+    poller: Pick<LoginFacts, 'isOnHostNetwork' | 'entryPoints'>,
     hasPingPort: boolean,
   ): Additions['routes']
   /** The objects of the section `http` that replace or join those of a document for a Traefik on this host, by kind and name. */
@@ -45,6 +46,8 @@ export interface LoginSurvey {
   readonly ofCluster: ReadonlySet<string>
   /** Whether there are Traefiks, and all are managed and have no file provider. */
   lacksFileProvider(): Promise<boolean>
+  /** The entry points that any Traefik has; null unless each Traefik tells its own. */
+  entryPoints(): Promise<readonly string[] | null>
   /** Judges a middleware that the files do not define. */
   middleware(name: string, ownNames: ReadonlySet<string>): Promise<MiddlewareStanding>
   /** Judges a `forwardAuth` of the files. */

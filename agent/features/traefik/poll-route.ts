@@ -22,6 +22,7 @@ import { appliedRouter, pingPortOf } from './applied-route.ts'
 import { withoutNameClashes } from './name-clashes.ts'
 import type { OwnTraefik } from './own-traefik.ts'
 import {
+  entryPointsOf,
   isLocal,
   isOnHostNetwork,
   isTraefik,
@@ -132,12 +133,12 @@ export class PollRoute {
 
   #additions(request: FastifyRequest, document: ReturnType<Polled['document']>): Additions {
     const { routes, certificates } = this.#views.traefikAdditions?.of(request) ?? NO_ADDITIONS
-    const logins =
-      this.#views.logins?.additions(document, isOnHostNetwork(request), pingPortOf(request) !== null) ?? null
+    const entryPoints = entryPointsOf(request)
+    const poller = { isOnHostNetwork: isOnHostNetwork(request), entryPoints }
+    const logins = this.#views.logins?.additions(document, poller, pingPortOf(request) !== null) ?? null
     const joined = [logins, routes, uiRouteFor(request, this.#traefik)].reduce(joinedRoutes)
-    const entryPoints = loggingEntryPoints(request)
     if (entryPoints === undefined) return { routes: joined, certificates }
-    const all = withoutNameClashes(document.objects, entryPoints, joined)
+    const all = withoutNameClashes(document.objects, entryPoints.join(' '), joined)
     const log = this.#sendsRequests(request) ? this.#views.requestLog?.() : null
     return { routes: log?.additions(document.parts, all) ?? all, certificates }
   }
@@ -160,9 +161,10 @@ export class PollRoute {
 
   #note(request: FastifyRequest, answer: Pick<Poll, 'status' | 'bytes' | 'etag' | 'pingPort'>): void {
     if (!countsAsPoll(request)) return
-    const providers = providersOf(request)
+    const [providers, entryPoints] = [providersOf(request), entryPointsOf(request)]
     this.#traefik.polls.note({
       ...(providers && { providers }),
+      ...(entryPoints && { entryPoints }),
       ...(this.#sendsRequests(request) && { sendsRequests: true }),
       ...(ALIASES_HEADER.toLowerCase() in request.headers && { deletesAliases: true }),
       isOnHostNetwork: isOnHostNetwork(request),
@@ -217,6 +219,7 @@ export class PollRoute {
       this.#keys(request),
       uiRouteFor(request, traefik)?.tag,
       loggingEntryPoints(request),
+      entryPointsOf(request),
       request.raw.socket.localAddress,
       request.raw.socket.localPort,
       local,

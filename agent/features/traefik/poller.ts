@@ -4,6 +4,7 @@ import type { FastifyRequest } from 'fastify'
 import type { Poll } from '../../../providers/traefik/polls/polls.ts'
 import type { PollRefusal } from '../../../providers/traefik/polls/refusals.ts'
 import {
+  ENTRY_POINTS_HEADER,
   PROVIDERS_HEADER,
   REQUESTS_HEADER,
   UNTRUSTED_HEADER,
@@ -16,6 +17,7 @@ import type { Caller } from '../../security/access/caller.ts'
 
 /** The interfaces behind which Docker and Podman keep the containers of this host. */
 const BRIDGE = /^(docker\d+|br-[0-9a-f]{12}|(cni-)?podman\d+)$/
+const ENTRY_POINTS_CHARS_MAX = 4096
 const FORWARDED = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via', UNTRUSTED_HEADER.toLowerCase()]
 
 /** Traefik sends the user agent of Go's library, unless `providers.http.headers` names another. */
@@ -72,6 +74,15 @@ export function isOnHostNetwork(request: FastifyRequest): boolean {
 /** The providers that the managed Traefik lists in its polls; undefined for any other poller. */
 export function providersOf({ headers }: FastifyRequest): readonly string[] | undefined {
   return headers[PROVIDERS_HEADER.toLowerCase()]?.toString().slice(0, 256).split(' ')
+}
+
+/** The entry points that a poller lists. A managed Traefik that an earlier release has set up lists them only for its access log. */
+export function entryPointsOf({ headers }: FastifyRequest): readonly string[] | undefined {
+  const text = (
+    headers[ENTRY_POINTS_HEADER.toLowerCase()] ?? headers[REQUESTS_HEADER.toLowerCase()]
+  )?.toString()
+  // A list that was cut would close the routes of the other entry points.
+  return text && text.length <= ENTRY_POINTS_CHARS_MAX ? text.split(/[\s,]+/) : undefined
 }
 
 /** The entry points that a Traefik lists in its polls if it sends its access log; undefined for any other poller. */

@@ -25,6 +25,7 @@ const PollerSchema = Type.Object({
   token: Type.String({ description: 'none, unknown, weak (it lacks the right) or valid' }),
   isRemote: Type.Optional(Type.Boolean({ description: 'It runs on another host than that agent' })),
   providers: Type.Optional(Type.Array(Type.String(), { description: 'Only of the managed Traefik' })),
+  entryPoints: Type.Optional(Type.Array(Type.String(), { description: 'Only of a Traefik that lists them' })),
 })
 
 const AnswerSchema = Type.Object({
@@ -52,9 +53,10 @@ export class Pollers {
         .filter(
           ({ userAgent, count, agoMs }) => agoMs < RECENT_MS && (isTraefik(userAgent) || count >= POLLS_MIN),
         )
-        .map(({ address, userAgent, status, agoMs, token, providers, isRemote }) => ({
+        .map(({ address, userAgent, status, agoMs, token, providers, entryPoints, isRemote }) => ({
           ...(isRemote && { isRemote }),
           ...(providers && { providers }),
+          ...(entryPoints && { entryPoints }),
           address,
           userAgent,
           status,
@@ -66,14 +68,17 @@ export class Pollers {
 
   /** Whether there are Traefiks, and each is known to lack a provider. */
   async allLack(provider: string): Promise<boolean> {
-    const { pollers, missing } = await this.ask()
-    // Our own commands send no user agent, and people use curl.
-    const proxies = pollers.filter(({ userAgent }) => !/^(curl\/|$)/.test(userAgent))
     return (
-      missing.length === 0 &&
-      proxies.length > 0 &&
-      proxies.every(({ providers }) => providers?.includes(provider) === false)
+      proxiesAmong(await this.ask())?.every(({ providers }) => providers?.includes(provider) === false) ??
+      false
     )
+  }
+
+  /** Returns the entry points that any Traefik has; null unless there are Traefiks, and each tells its own. */
+  async entryPoints(): Promise<readonly string[] | null> {
+    const proxies = proxiesAmong(await this.ask())
+    if (!proxies?.every(({ entryPoints }) => entryPoints)) return null
+    return [...new Set(proxies.flatMap(({ entryPoints = [] }) => entryPoints))]
   }
 
   /** Asks the living nodes, this one too. Never rejects. */
@@ -90,10 +95,17 @@ export class Pollers {
   }
 }
 
+/** Returns null if there is none, or if a node has not answered. */
+function proxiesAmong({ pollers, missing }: Awaited<ReturnType<Pollers['ask']>>): readonly Poller[] | null {
+  // Our own commands send no user agent, and people use curl.
+  const proxies = pollers.filter(({ userAgent }) => !/^(curl\/|$)/.test(userAgent))
+  return missing.length === 0 && proxies.length > 0 ? proxies : null
+}
+
 function pollersIn(answer: unknown, { name }: Member): readonly Poller[] {
   if (!Array.isArray(answer)) throw new Error('the answer is no list')
   return answer.slice(0, POLLERS_MAX).map((each) => {
-    const { address, userAgent, status, agoMs, token, providers, isRemote } = Object(each)
+    const { address, userAgent, status, agoMs, token, providers, entryPoints, isRemote } = Object(each)
     return {
       node: name,
       address: String(address ?? '').replace(/^::ffff:/, ''),
@@ -103,6 +115,7 @@ function pollersIn(answer: unknown, { name }: Member): readonly Poller[] {
       token: String(token),
       ...(isRemote === true && { isRemote }),
       ...(Array.isArray(providers) && { providers: providers.map(String) }),
+      ...(Array.isArray(entryPoints) && { entryPoints: entryPoints.map(String) }),
     }
   })
 }

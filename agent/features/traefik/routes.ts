@@ -37,6 +37,9 @@ const TraefikStatusSchema = Type.Object({
       deletesAliases: Type.Optional(Type.Boolean({ description: 'It deletes headers such as X_Auth_User' })),
       isOnHostNetwork: Type.Optional(Type.Boolean()),
       providers: Type.Optional(Type.Array(Type.String(), { description: 'Only of the managed Traefik' })),
+      entryPoints: Type.Optional(
+        Type.Array(Type.String(), { description: 'Only of a Traefik that lists them' }),
+      ),
       time: Type.String(),
       status: Type.Integer(),
       bytes: Type.Integer(),

@@ -117,6 +117,12 @@ export function sameRules<R>(
   return [...groups.values()]
 }
 
+/** The priority of a TCP router. Traefik puts one for all names last, unless it has a priority. */
+export function tcpPriorityOf(router: JsonObject): number {
+  const isForAll = /^[\s(]*HostSNI\(\s*[`"]\*[`"][\s)]*$/i.test(String(router.rule))
+  return isForAll && !router.priority ? -1 : priorityOf(router)
+}
+
 /** The priority of a router; by default the length of its rule. */
 export function priorityOf(router: JsonObject): number {
   const priority = Number(router.priority ?? 0)

@@ -8,7 +8,7 @@ import { conditionsOf, covers } from '../rules/covers.ts'
 import { parseRule, type RouterRule } from '../rules/parse.ts'
 import { type RuleScope, scopeOf } from '../rules/scope.ts'
 import { type JsonObject, objectAt } from '../syntax/json.ts'
-import { priorityOf } from './duplicates.ts'
+import { priorityOf, tcpPriorityOf } from './duplicates.ts'
 
 /** A router of the document, with the instances that declare it. */
 interface Router {
@@ -107,9 +107,8 @@ function precedence(other: Router, router: Router): string | null {
   return `whose priority ${theirs}${source} is above ${ours}`
 }
 
-/** Traefik puts a TCP router for all names last, unless it has a priority. */
 function rankOf({ isTcp, value }: Router): number {
-  return isTcp && !value.priority && value.rule === 'HostSNI(`*`)' ? -1 : priorityOf(value)
+  return isTcp ? tcpPriorityOf(value) : priorityOf(value)
 }
 
 /** Whether `other` listens where `router` does: on one of its entry points, and alike in TLS. */

@@ -8,7 +8,7 @@ import { isConfigLabel, isTraefikLabel, type Labels } from '../syntax/labels.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { checkTargets } from '../targets/rules.ts'
-import { complete, type InstanceContext, type InstanceOptions } from './defaults.ts'
+import { complete, type InstanceContext, type InstanceOptions, type LeftOutRouter } from './defaults.ts'
 import { faultsOf, lacksUsers } from './faults.ts'
 import { type Loss, lossesOf } from './losses.ts'
 import { type Mistake, misplacedGuards, readLabels } from './mistakes.ts'
@@ -22,6 +22,7 @@ export interface Contribution {
   readonly declared: readonly Declared[]
   /** The objects that mistakes have cost it, by key. */
   readonly lost: ReadonlyMap<string, Loss>
+  readonly leftOut?: readonly LeftOutRouter[]
   /**
    * What defaults have decided: the keys of services that no label declares and of routers that name no service, and
    * "http.routers" if no label declares a router.
@@ -64,7 +65,7 @@ export function contributionOf(
   const nothing = { ...empty, declared: [], lost: new Map(), suffixed: [], hostNames: [], placement: {} }
   try {
     if (!isEnabled(labels)) return { ...nothing, excluded: 'it is not exposed', problems: [] }
-    return contribute({ ...empty, options, isGone, mistakes: [], problems: [] })
+    return contribute({ ...empty, options, isGone, mistakes: [], leftOut: [], problems: [] })
   } catch (error) {
     if (!(error instanceof LabelError)) throw error
     const refused = problem('label', instance, error.label, `${error.message}. None of its labels are used.`)
@@ -126,6 +127,7 @@ function contribute(work: InstanceContext): Contribution {
     labels,
     declared,
     lost,
+    ...(work.leftOut.length > 0 && { leftOut: work.leftOut }),
     implied,
     suffixed,
     ports,

@@ -40,6 +40,17 @@ export interface InstanceOptions extends CertificateOptions {
   readonly tunnelsOnly?: TunnelEntrances
 }
 
+/** A router that the labels declare and the document lacks. `logins/fallbacks.ts` closes its requests if it has a guard. */
+export interface LeftOutRouter {
+  readonly section: string
+  readonly name: string
+  readonly value: JsonObject
+  /** For people. */
+  readonly why: string
+  /** It may protect something, and the routers of its instance that would bypass it are left out too. */
+  readonly isSettled?: true
+}
+
 /** A contribution while it is being made. `Contribution` explains the fields. */
 export interface InstanceContext {
   readonly instance: CatalogInstance
@@ -50,6 +61,7 @@ export interface InstanceContext {
   readonly ports: Map<string, string>
   readonly implied: Set<string>
   readonly mistakes: Mistake[]
+  readonly leftOut: LeftOutRouter[]
   readonly problems: TraefikProblem[]
 }
 
@@ -193,6 +205,7 @@ function completeRouters(protocol: Protocol, section: JsonObject, name: string, 
         return
       }
       problems.push(problem('link', instance, `${label}.${key}`, `${what}. The router is left out.`))
+      work.leftOut.push({ section: protocol, name: key, value: router, why: `it ${what}` })
       delete routers[key]
     }
     if (protocol === 'http') completeHttpRouter(router, key, name, work)

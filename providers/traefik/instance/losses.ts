@@ -1,6 +1,6 @@
 import { mayOverlap, type RuleScope, scopeOf } from '../rules/scope.ts'
 import type { Declared } from '../syntax/declared.ts'
-import { objectAt, textsOf } from '../syntax/json.ts'
+import { type JsonObject, objectAt, textsOf } from '../syntax/json.ts'
 import { ownName, referencesOf } from '../syntax/references.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import type { InstanceContext } from './defaults.ts'
@@ -16,6 +16,7 @@ export interface Loss {
 
 /** The requests that a router is meant to take. */
 interface Claim {
+  readonly rules: readonly string[]
   readonly scopes: readonly RuleScope[]
   /** Empty = any. */
   readonly entryPoints: readonly string[]
@@ -32,7 +33,7 @@ const LIKE_A_RULE = /^[\s!(]*(\w+\(|(Host|Path)(Regexp|Prefix)?(Strip)?:)/
 /**
  * The objects of an instance that its mistakes cost, by key: the spoilt ones, those that need them, and the routers that
  * would get the requests of a lost router without its protection. If the router for Host(`a`) && PathPrefix(`/admin`) went
- * alone, the one for Host(`a`) would serve /admin to everybody.
+ * alone, the one for Host(`a`) would serve /admin to everybody. The lost routers that may protect something are added to `work.leftOut`.
  */
 export function lossesOf(declared: readonly Declared[], work: InstanceContext): ReadonlyMap<string, Loss> {
   const lost = new Map<string, Loss>()
@@ -65,7 +66,7 @@ export function lossesOf(declared: readonly Declared[], work: InstanceContext): 
         lose(other.key, cause, `it would serve what ${router.key} may protect, and `)
   }
   // The loop also visits the entries that it adds.
-  for (const [key, { cause }] of lost) {
+  for (const [key, { cause, why }] of lost) {
     for (const [user, needed] of needs) if (needed.has(key)) lose(user, cause, `it needs ${key}, and `)
     const router = routers.find((each) => each.key === key)
     if (router === undefined) continue
@@ -73,6 +74,13 @@ export function lossesOf(declared: readonly Declared[], work: InstanceContext): 
       (each) => each.value.middlewares !== undefined && needs.get(key)?.has(each.key),
     )
     if (!hasGuardedService && !mayProtect(router, work)) continue
+    work.leftOut.push({
+      section: router.section,
+      name: router.name,
+      value: asMeant(router, work),
+      why,
+      isSettled: true,
+    })
     for (const other of routers) {
       if (lost.has(other.key) || other.section !== router.section || !inherits(other, router)) continue
       // A parent serves no request itself.
@@ -88,8 +96,8 @@ export function lossesOf(declared: readonly Declared[], work: InstanceContext): 
 }
 
 /**
- * Returns the TCP routers that may protect something and that Traefik disables, by key. They stay in the document, but the routers that
- * would take their connections go. `logins/refused.ts` closes the requests of HTTP routers more exactly.
+ * Returns the TCP routers that may protect something and that Traefik disables, by key. They stay in the document, but the routers of the
+ * instance that would take their connections go, also those for HTTP. `logins/bypasses.ts` closes the TCP routers of other instances.
  */
 function refusedTcpGuards(declared: readonly Declared[]): ReadonlyMap<string, Mistake> {
   return new Map(
@@ -154,8 +162,10 @@ function claimOf({ key, section, value }: Declared, { labels, mistakes, ports }:
   const isSure = entryPoints !== undefined && !wrong.some((label) => /\.entrypoint/i.test(label))
   // Without one sound label even its name is in doubt, as in routers.admin_tls.options.
   const implied = own.every((label) => wrong.includes(label)) ? '' : String(value.rule ?? '')
+  const meant = [...new Set(rules.length > 0 ? rules : [implied])]
   return {
-    scopes: [...new Set(rules.length > 0 ? rules : [implied])].map(scopeOf),
+    rules: meant,
+    scopes: meant.map(scopeOf),
     entryPoints: isSure
       ? textsOf(
           labels
@@ -165,6 +175,20 @@ function claimOf({ key, section, value }: Declared, { labels, mistakes, ports }:
         )
       : [],
     port: ports.get(`${section}.services.${ownName(String(value.service))}`),
+  }
+}
+
+/** Returns a lost router with the rule and the entry points of its claim. With a mistake in its priority, it may stand above all others. */
+function asMeant(
+  { key, value, rules, entryPoints }: Declared & Claim,
+  { mistakes }: InstanceContext,
+): JsonObject {
+  const isUnranked = mistakes.some(({ spoils, label }) => spoils === key && /^([^.]*\.){4}pri/i.test(label))
+  return {
+    ...value,
+    rule: rules.join(' || '),
+    entryPoints,
+    ...(isUnranked && { priority: Number.MAX_SAFE_INTEGER }),
   }
 }
 

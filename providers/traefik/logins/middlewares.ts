@@ -33,6 +33,8 @@ export interface LoginFacts extends CallFacts {
   readonly replaced?: string
   /** The poller shares the network of this host. Any other may resolve the names of containers by itself. */
   readonly isOnHostNetwork: boolean
+  /** The entry points of the poller, if it tells them. */
+  readonly entryPoints?: readonly string[] | undefined
   /** The ids of this host's instances that share no network with its Traefik's container. */
   readonly apart?: ReadonlySet<string>
   /** The names that this host resolves only by a wildcard record. */

@@ -1,7 +1,7 @@
 import { atOnce } from '../../../runtime/steps.ts'
 import { RETRIES } from '../document/retries.ts'
 import { type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
-import { addFallbacks } from './fallbacks.ts'
+import { addFallbacks, type DroppedRouter } from './fallbacks.ts'
 import { CLOSING_TCP, keptTcpMiddlewares } from './kept-definitions.ts'
 import type { ProjectRouter } from './kept-guards.ts'
 import { isSameStep, type KeptPiece, keptPieces } from './kept-steps.ts'
@@ -26,6 +26,8 @@ export interface Protection {
   readonly steps: ReadonlySet<MiddlewareStep>
   /** The routers that Traefik disables, and whose requests are closed instead. */
   readonly refused: readonly RefusedRouter[]
+  /** The other guarded routers that do not get their requests, which are closed too. */
+  readonly dropped: readonly DroppedRouter[]
   /** As `Middlewares.inUse`. */
   readonly inUse: ReadonlyMap<string, string>
 }
@@ -41,15 +43,16 @@ interface Way {
  * would disable such a router, and a wider one would then serve its paths to everybody.
  */
 export function protect(facts: LoginFacts): Protection {
-  const { parts, objects: served } = facts.document
+  const { parts } = facts.document
   const middlewares = new Middlewares(facts)
   const objects = {
     ...middlewares.added,
     routers: newObject(),
     'tcp.routers': newObject(),
     'tcp.middlewares': keptTcpMiddlewares(facts),
+    'tcp.services': newObject(),
   }
-  const uncertain: string[] = []
+  const uncertain = new Set<string>()
   const ways = new Map<string, Way | null>()
   const users: Protection['users'][number][] = []
   const { http: pieces = [], tcp = [] } = Object.groupBy(
@@ -69,7 +72,7 @@ export function protect(facts: LoginFacts): Protection {
       ? wayOf(user, middlewares, kept)
       : ways.getOrInsertComputed(likeness, () => wayOf(user, middlewares))
     if (kind === 'routers' && (lacksService || way?.steps.some(({ isUncertain }) => isUncertain)))
-      uncertain.push(name)
+      uncertain.add(name)
     if (way === null) continue
     users.push({ ...user, steps: way.steps })
     const { middlewares: _, ...rest } = value
@@ -78,13 +81,18 @@ export function protect(facts: LoginFacts): Protection {
   }
   const steps = new Set([...users.flatMap((user) => user.steps), ...middlewares.unasked()])
   const { closed: refused, standIns, neighbours } = closeRefused(parts, middlewares)
-  if (uncertain.length + standIns.size > 0) addFallbacks(uncertain, standIns, served, objects.routers)
+  const doubts = { uncertain, standIns, refused: new Set(refused.map(({ name }) => name)) }
+  const dropped = addFallbacks(facts, doubts, objects)
   for (const name of Object.keys(neighbours))
     objects.routers[name] = { ...objectAt(objects.routers[name] ?? neighbours[name]), middlewares: [CLOSED] }
-  if (uncertain.length + refused.length > 0 || steps.values().some(({ name }) => name === CLOSED))
+  const closes = (routers: JsonObject, field: string): boolean =>
+    Object.values(routers).some((router) => textsOf(objectAt(router)[field]).includes(CLOSED))
+  if (closes(objects.routers, 'middlewares') || steps.values().some(({ name }) => name === CLOSED))
     objects.middlewares[CLOSED] = CLOSING
+  if (closes(objects['tcp.routers'], 'service'))
+    objects['tcp.services'][CLOSED] = { loadBalancer: { servers: [] } }
   const filled = Object.entries(objects).filter(([, each]) => Object.keys(each).length > 0)
-  return { objects: Object.fromEntries(filled), users, steps, refused, inUse: middlewares.inUse }
+  return { objects: Object.fromEntries(filled), users, steps, refused, dropped, inUse: middlewares.inUse }
 }
 
 /** Puts the pieces of a router in its place, each with the guards that it gets. */

@@ -2,7 +2,6 @@
 
 import { Collector } from '../../../runtime/immutable-map.ts'
 import { atOnce } from '../../../runtime/steps.ts'
-import { byPrecedence, PROJECT } from '../document/merge.ts'
 import type { Contribution } from '../instance/contribution.ts'
 import { faultsOf } from '../instance/faults.ts'
 import { type DocumentPart, type PartMap, perPart } from '../parts/part.ts'
@@ -11,6 +10,7 @@ import { type MeantRule, meantBy } from '../rules/meant.ts'
 import { type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { type Middlewares, mayGuard } from './middlewares.ts'
+import { ownerOf, ROUTERS, routersIn } from './routers.ts'
 import { callerOf } from './users.ts'
 
 /** A router of the document that Traefik disables. */
@@ -38,7 +38,6 @@ export interface Refusals {
 }
 
 const REFUSED = new Collector(perPart(refusedIn))
-const ROUTERS = new Collector(perPart(routersIn))
 
 /**
  * Closes the route of each refused router. If its rule does not tell exactly which requests those are, more is closed, but only for a
@@ -60,6 +59,7 @@ export function closeRefused(parts: PartMap, middlewares: Middlewares): Refusals
     }
     const near = atOnce(ROUTERS.from(parts)).filter(
       (other) =>
+        other.section === 'http' &&
         other.name !== name &&
         (other.value.service === value.service || ownerOf(other.from) === ownerOf(from)),
     )
@@ -75,15 +75,11 @@ function mayProtect({ value, from, middlewares: names }: RefusedRouter, middlewa
   return names.some((name) => middlewares.of(name, callerOf(from)).some(mayGuard))
 }
 
-/** The project of an instance, or else its service. */
-function ownerOf(from: Contribution): string {
-  return from.labels.get(PROJECT) ?? from.instance.service.name
-}
-
 function refusedIn(part: DocumentPart): readonly RefusedRouter[] {
   if (!part.contributions.some(({ problems }) => problems.some(({ code }) => code === 'refused'))) return []
-  return routersIn(part).flatMap(({ name, value, from }) => {
-    const router = { key: `http.routers.${name}`, section: 'http', kind: 'routers', name, value } as const
+  return routersIn(part).flatMap(({ section, name, value, from }) => {
+    if (section !== 'http') return []
+    const router = { key: `http.routers.${name}`, section, kind: 'routers', name, value } as const
     const [fault, ...more] = faultsOf(router, NEWEST_RELEASE).filter(({ code }) => code === 'refused')
     if (fault === undefined) return []
     const rule = String(value.rule ?? '')
@@ -99,26 +95,5 @@ function refusedIn(part: DocumentPart): readonly RefusedRouter[] {
       meant: meantBy(rule, value.ruleSyntax === 'v2' ? 'v2' : 'v3'),
       middlewares: [...textsOf(value.middlewares), ...textsOf(service.middlewares)],
     }
-  })
-}
-
-function routersIn({
-  contributions,
-  document,
-}: DocumentPart): Pick<RefusedRouter, 'name' | 'value' | 'from'>[] {
-  const origins = new Map(
-    contributions
-      .toSorted(byPrecedence)
-      .toReversed()
-      .flatMap((from) =>
-        from.declared.flatMap(({ key, name }) =>
-          key.startsWith('http.routers.') ? [[name, from] as const] : [],
-        ),
-      ),
-  )
-  return Object.keys(objectAt(document, 'http', 'routers')).flatMap((name) => {
-    // A derived router, such as `web.on.n1`, has the name of its origin before the first dot.
-    const from = origins.get(name) ?? origins.get(name.split('.', 1)[0] ?? '')
-    return from === undefined ? [] : { name, value: objectAt(document, 'http', 'routers', name), from }
   })
 }

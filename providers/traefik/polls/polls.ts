@@ -26,6 +26,8 @@ export interface Poll {
   readonly isOnHostNetwork?: boolean
   /** Its providers in lower case, which only the managed Traefik tells. */
   readonly providers?: readonly string[]
+  /** The names of its entry points, if it tells them. */
+  readonly entryPoints?: readonly string[]
   /** It sends its access log to this agent. */
   readonly sendsRequests?: boolean
   /** It has said that it deletes the headers which an application could take for those of a login. */

@@ -30,6 +30,8 @@ export const CALLER_LABEL = 'constellation.calls.project'
 export const CALLED_LABEL = 'constellation.calls.received'
 /** In this header the managed Traefik lists its providers. */
 export const PROVIDERS_HEADER = 'X-Constellation-Providers'
+/** In this header a Traefik lists its entry points for TCP. The managed one always does. */
+export const ENTRY_POINTS_HEADER = 'X-Constellation-Entry-Points'
 /** With this header a poll says that its Traefik passes on no header that an application could take for another one. */
 export const ALIASES_HEADER = 'X-Constellation-Alias-Headers'
 

@@ -1,7 +1,8 @@
 import t from 'tap'
 import type { Loss } from '../../../agent/contract/forecast.ts'
-import { refusedFaults, servicesLacking } from '../../../agent/features/traefik/logins/faults.ts'
+import { servicesLacking } from '../../../agent/features/traefik/logins/faults.ts'
 import { loginForecast } from '../../../agent/features/traefik/logins/forecast.ts'
+import { refusedFaults } from '../../../agent/features/traefik/logins/router-faults.ts'
 import type { CatalogInstance } from '../../../discovery/catalog/types.ts'
 import { withTunnels } from '../../../providers/compose/tunnels.ts'
 import { wishesWithCalls } from '../../../providers/docker/catalog/called.ts'
@@ -263,7 +264,8 @@ t.test('a rule that Traefik refuses closes the requests that it was written for'
   const tls = { 'routers.admin.tls.certresolver': 'own', 'routers.admin.entrypoints': 'websecure' }
   const { entryPoints, tls: left } = withAdminRule('Host(`shop/`)', tls).http.routers['admin.closed']
   t.same([entryPoints, left], [['websecure'], {}], 'no certificate is ordered for a guessed name')
-  t.same(withAdminRule('Host(`shop`) && PathPrefix(`/admin`)').protection.objects, {})
+  const sound = 'Host(`shop`) && PathPrefix(`/admin`)'
+  t.equal(withAdminRule(sound).http.routers['admin.closed'].rule, sound, 'a sound rule is copied as it is')
 })
 
 t.test('a refused rule that tells no host closes its own project, and only if it has a guard', async (t) => {

@@ -38,10 +38,10 @@ export async function traefikWithDocuments(t: Test, ...flags: readonly string[])
   t.teardown(() => void provider.close().closeAllConnections())
   startTraefik(t, `http://127.0.0.1:${PROVIDER_PORT}`, ...flags)
   return async (json: string, within = 30_000): Promise<void> => {
-    const { http } = JSON.parse(json)
+    const { http, tcp } = JSON.parse(json)
     const host = `document-${++count}`
     const routers = { ...http.routers, mark: { rule: `Host(\`${host}\`)`, service: 'noop@internal' } }
-    body = JSON.stringify({ http: { ...http, routers } })
+    body = JSON.stringify({ http: { ...http, routers }, tcp })
     await until(async () => (await visit({ host })).status === 418, {
       within,
       why: 'Traefik takes the document',

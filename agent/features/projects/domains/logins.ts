@@ -18,6 +18,7 @@ import { LEVEL, releasesOf } from '../../../cluster/levels/table.ts'
 import type { LoginSurvey, MiddlewareStanding } from '../../../contract/logins.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import { containerNamesOf } from './container-names.ts'
+import { noteEntryPoints, noteTlsConflicts } from './entry-points.ts'
 import { withRemarks } from './inquiry.ts'
 
 /** Adds the remarks about routes that will be closed, ways around a login, and `@file`. Records the files' guards in the shape. */
@@ -98,6 +99,14 @@ async function checkLogins(
     }
   }
   for (const router of guarded) noteOpenPorts(router, services, remarks)
+  noteTlsConflicts(routers, remarks)
+  const withTcp = routed
+    .flatMap(objectsOf)
+    .filter(({ kind, section }) => kind === 'routers' && section !== 'udp')
+  const asks = withTcp.some(({ value }) => value.entryPoints) && !bringsTraefik(services)
+  const entryPoints = asks ? await survey.entryPoints() : null
+  if (entryPoints !== null)
+    noteEntryPoints(withTcp, new Set(guarded.values().map(({ key }) => key)), entryPoints, remarks)
   for (const router of routers.filter((each) => !guarded.has(each))) {
     const { hosts } = scopeOf(String(router.value.rule))
     const domain = routing?.domains.find(
@@ -176,9 +185,7 @@ async function checkFileReferences(
     .filter((each) => !isHidden(each))
     .flatMap(fileReferencesOf)
     .filter(({ name, isMiddleware }) => !(isMiddleware && survey.ofCluster.has(name)))
-  // A Traefik of the project itself is not managed, and does not poll before this deploy.
-  const bringsTraefik = services.some(({ image }) => isImageOf('traefik', image))
-  const isRefused = references.length > 0 && !bringsTraefik && (await survey.lacksFileProvider())
+  const isRefused = references.length > 0 && !bringsTraefik(services) && (await survey.lacksFileProvider())
   for (const { name, where, isMiddleware } of references) {
     const define =
       'define it for the cluster with `sudo constellation traefik middlewares set FILE --at-file`'
@@ -198,6 +205,11 @@ async function checkFileReferences(
         { kind: 'file-provider', subject: `"${name}"` },
       )
   }
+}
+
+/** A Traefik of the project itself is not managed, and does not poll before this deploy. */
+function bringsTraefik(services: readonly LoadedService[]): boolean {
+  return services.some(({ image }) => isImageOf('traefik', image))
 }
 
 function noteOpenPorts(

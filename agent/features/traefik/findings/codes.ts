@@ -22,7 +22,7 @@ export const TRAEFIK_CODES = {
     severity: 'fail',
     endangersProjects: true,
     meaning:
-      'The login of a route is missing or down, another of its middlewares is undefined or broken, or Traefik refuses its rule. Traefik lets nobody in.',
+      'The login of a route is missing or down, another of its middlewares is undefined or broken, or Traefik drops its router, as for a refused rule or a missing entry point. Traefik lets nobody in.',
     remedy:
       'Start the login (a stopped project with `constellation projects start PROJECT`), or define the middleware by labels or with `constellation traefik middlewares set FILE`, which needs `--at-file` for a name with `@file`. If you have moved the login to another project, run `constellation traefik unbind OLD_PROJECT`.',
   },

@@ -1,7 +1,6 @@
 import { projectOfLabels } from '../../../../providers/projects/model/project.ts'
 import { CLOSED, type MiddlewareStep } from '../../../../providers/traefik/logins/middlewares.ts'
 import type { Protection } from '../../../../providers/traefik/logins/protect.ts'
-import type { RefusedRouter } from '../../../../providers/traefik/logins/refused.ts'
 import { ownName, withoutHost } from '../../../../providers/traefik/syntax/references.ts'
 import { listed } from '../../../../runtime/words.ts'
 import type { RouteFault } from '../../../contract/logins.ts'
@@ -12,14 +11,13 @@ import { RECENT_MS } from '../pollers.ts'
 import type { ReloadableTraefik } from '../reloadable-traefik.ts'
 import { unloadedSteps } from './load-check.ts'
 import type { Logins } from './logins.ts'
+import { droppedFaults, refusedFaults } from './router-faults.ts'
 
 type User = Protection['users'][number]
 type StepFaults = ReadonlyMap<MiddlewareStep, string | undefined>
 
 const UNLOADED_REMEDY =
   'Correct the options of the middleware, or give that Traefik the plugin or the file that it needs. For the managed Traefik, see `sudo docker logs constellation-traefik`, and list plugins under `experimental.plugins` in custom.yml.'
-const REFUSED_REMEDY =
-  'Correct the labels of that router; `constellation traefik explain SERVICE` shows what became of each.'
 const AMBIGUOUS_REMEDY =
   'Give the middlewares of those projects different names, and write the one that you mean in this route. Or define the middleware in the project of this route.'
 
@@ -41,7 +39,8 @@ export async function routeFaults(
     .traefikPolls()
     .filter(({ userAgent, agoMs }) => isTraefik(userAgent) && agoMs < RECENT_MS)
   const isOnHostNetwork = polls.length === 0 || polls.some((poll) => poll.isOnHostNetwork)
-  const protection = logins.protection(await traefik.latest(), isOnHostNetwork)
+  const entryPoints = polls.find((poll) => poll.entryPoints)?.entryPoints
+  const protection = logins.protection(await traefik.latest(), { isOnHostNetwork, entryPoints })
   const { users, steps } = protection
   const pingPort = polls.find((poll) => poll.pingPort)?.pingPort
   const asked = pingPort === undefined ? [] : unloadedSteps(protection, pingPort)
@@ -65,6 +64,7 @@ export async function routeFaults(
   return [
     ...ofRoutes,
     ...refusedFaults(protection),
+    ...droppedFaults(protection, node, entryPoints),
     ...unused.map((step) => unusedFault(step.written, String(faults.get(step)))),
   ]
 }
@@ -148,35 +148,6 @@ function routeFault(
       ...explained(summary, `${middleware} ${faults.get(step)}`),
     }),
   }
-}
-
-/** Returns one fault for each router of the labels that Traefik disables. The routers that are derived from it share that fault. */
-export function refusedFaults({ refused }: Protection): readonly RouteFault[] {
-  const serving = refused.filter(({ from }) => !from.gone && from.instance.node.alive)
-  const originOf = ({ name }: RefusedRouter): string => withoutHost(name.split('.', 1)[0] ?? '')
-  return [...Map.groupBy(serving, originOf)].map(([router, all]) => {
-    const { from, value, fault, isOfTraefik2, meant } = all[0] as RefusedRouter
-    const { name: service, labels } = from.instance.service
-    const isWhole = from.declared.filter(({ kind }) => kind === 'routers').length === 1
-    const more = meant?.isWider === false ? '' : '. Other routes that could get its requests are closed too'
-    return {
-      project: projectOfLabels(labels) ?? null,
-      router: value,
-      state: isOfTraefik2 ? null : isWhole ? 'down' : 'degraded',
-      isLocal: false,
-      finding: finding('route-closed', {
-        node: null,
-        service,
-        ...(isOfTraefik2 && { severity: 'warn' as const }),
-        remedy: REFUSED_REMEDY.replace('SERVICE', service),
-        subject: `${service}:router:${router}`,
-        ...explained(
-          `a route of "${service}" ${isOfTraefik2 ? 'may be' : 'is'} closed`,
-          `the router "${router}" has a mistake, since ${fault}${more}`,
-        ),
-      }),
-    }
-  })
 }
 
 function keptRemedy({ written }: MiddlewareStep, project: string | undefined): string {

@@ -24,7 +24,7 @@ export async function findForgeableUsers(
     )
   if (poll === undefined) return []
   const document = await traefik.latest()
-  const { users } = logins.protection(document, poll.isOnHostNetwork)
+  const { users } = logins.protection(document, { ...poll, isOnHostNetwork: poll.isOnHostNetwork ?? true })
   // The middlewares of the cluster are defined by no label, so only the routes that use them show those.
   const middlewares = [
     ...(await inTurns(DEFINITIONS.from(document.parts))),

@@ -35,6 +35,8 @@ interface LoginsCollaborators {
   readonly bindings: RecordMap<string>
 }
 
+type Poller = Pick<LoginFacts, 'isOnHostNetwork' | 'entryPoints'>
+
 interface Answer {
   readonly inputs: readonly unknown[]
   readonly protection: Protection
@@ -45,6 +47,9 @@ interface Answer {
 /** A login stays in the catalog this long after its last caller, which may only be moving to another host. */
 const LINGER_MS = 10 * 60_000
 const RETRY_MS = 2000
+const ON_HOST: Poller = { isOnHostNetwork: true }
+/** Pollers choose the entry points that they list, and each list has an answer of its own. */
+const ANSWERS_MAX = 16
 const DEFAULT_OPTIONS = { entryPoints: [] }
 
 /** Connects `providers/traefik/logins` to the containers of this host, the polls of Traefik and the replicated state. */
@@ -57,7 +62,7 @@ export class Logins {
   readonly #callsIn = new WeakMap<object, readonly Call[]>()
   /** By the JSON of the call. `endsAtMs` is infinite while a middleware has it. */
   readonly #calls = new Map<string, { readonly call: Call; endsAtMs: number }>()
-  readonly #answers = new WeakMap<object, Map<boolean, Answer>>()
+  readonly #answers = new WeakMap<object, Map<string, Answer>>()
   readonly #served = new WeakSet<Protection>()
   #hasGuardsToBind = false
   #cluster: { readonly inputs: readonly unknown[]; readonly value: ClusterMiddlewares } | null = null
@@ -116,12 +121,8 @@ export class Logins {
   }
 
   /** Returns what a poller receives in addition to a document. It is cheap while nothing changes. */
-  additions(
-    document: LoginFacts['document'],
-    isOnHostNetwork: boolean,
-    hasPingPort: boolean,
-  ): Additions['routes'] {
-    const { routes, loadChecks, protection } = this.#answer(document, isOnHostNetwork)
+  additions(document: LoginFacts['document'], poller: Poller, hasPingPort: boolean): Additions['routes'] {
+    const { routes, loadChecks, protection } = this.#answer(document, poller)
     if (!this.#served.has(protection) && !this.#host.readiness.isStopping) {
       this.#served.add(protection)
       this.#hasGuardsToBind = protection.inUse.size > 0
@@ -134,8 +135,8 @@ export class Logins {
   }
 
   /** Returns what becomes of each middleware of a document. */
-  protection(document: LoginFacts['document'], isOnHostNetwork = true): Protection {
-    return this.#answer(document, isOnHostNetwork).protection
+  protection(document: LoginFacts['document'], poller = ON_HOST): Protection {
+    return this.#answer(document, poller).protection
   }
 
   /** Tells whether a call is known to have no healthy container. One that no middleware makes yet has none in the catalog. */
@@ -144,13 +145,13 @@ export class Logins {
   }
 
   /** Returns what this node knows now. An agent that stops keeps its last catalog, because it sees its own containers leave. */
-  facts(document: LoginFacts['document'], isOnHostNetwork: boolean): LoginFacts {
+  facts(document: LoginFacts['document'], { isOnHostNetwork, entryPoints } = ON_HOST): LoginFacts {
     const { node, readiness, catalog } = this.#host
     const { traefik } = this.#with
     if (this.#services === null || !readiness.isStopping)
       this.#services = (traefik?.catalog ?? catalog.store).byService()
     return {
-      ...{ document, isOnHostNetwork, node },
+      ...{ document, isOnHostNetwork, entryPoints, node },
       zone: this.#host.config().node.meta.zone,
       services: this.#services,
       away: this.#away.update(
@@ -184,8 +185,8 @@ export class Logins {
     return new Set(apart.flatMap(({ instance }) => instance ?? []))
   }
 
-  #answer(document: LoginFacts['document'], isOnHostNetwork: boolean): Answer {
-    const facts = this.facts(document, isOnHostNetwork)
+  #answer(document: LoginFacts['document'], poller: Poller): Answer {
+    const facts = this.facts(document, poller)
     const inputs = [
       facts.services,
       facts.bindings,
@@ -199,14 +200,16 @@ export class Logins {
       [...(facts.apart ?? [])].join(),
     ]
     const answers = this.#answers.getOrInsert(document, new Map())
-    const known = answers.get(isOnHostNetwork)
+    const key = `${poller.isOnHostNetwork} ${poller.entryPoints}`
+    const known = answers.get(key)
     if (known !== undefined && sameItems(known.inputs, inputs)) return known
     const protection = protect(facts)
     const value = protection.objects
     const routes =
       Object.keys(value).length === 0 ? null : { tag: hash('sha256', canonicalJson(value)), value }
     const answer = { inputs, protection, routes, loadChecks: loadCheckRoutes(protection) }
-    answers.set(isOnHostNetwork, answer)
+    if (answers.size >= ANSWERS_MAX) answers.clear()
+    answers.set(key, answer)
     return answer
   }
 

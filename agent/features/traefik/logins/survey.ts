@@ -17,7 +17,7 @@ export async function surveyLogins(
   project: string,
   signal: AbortSignal,
 ): Promise<LoginSurvey> {
-  const facts = logins.facts(await traefik.latest(), true)
+  const facts = logins.facts(await traefik.latest())
   // The new files replace those that are deployed.
   const guardsInFiles = new Set(
     [...(facts.guardsInFiles ?? [])].filter((key) => !key.startsWith(`${project}/`)),
@@ -43,6 +43,7 @@ export async function surveyLogins(
   return {
     ofCluster: new Set(facts.cluster.keys()),
     lacksFileProvider: () => pollers.allLack('file'),
+    entryPoints: () => pollers.entryPoints(),
     faultOfLogin: (value, ownNames) => faultOf(callOf(value, project), ownNames),
     async middleware(written, ownNames) {
       const name = ownName(written)

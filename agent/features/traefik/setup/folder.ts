@@ -3,7 +3,11 @@ import { existsSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
-import { PING_PORT_HEADER, PROVIDERS_HEADER } from '../../../../providers/traefik/targets/own-objects.ts'
+import {
+  ENTRY_POINTS_HEADER,
+  PING_PORT_HEADER,
+  PROVIDERS_HEADER,
+} from '../../../../providers/traefik/targets/own-objects.ts'
 import { replaceFile } from '../../../../runtime/atomic-file.ts'
 import { decodeText } from '../../../../runtime/encoding.ts'
 import { isObject } from '../../../../runtime/json.ts'
@@ -14,7 +18,7 @@ import { SECRET_HEADER } from '../../certificates/secret-file.ts'
 import { withAccessLog } from './access-log.ts'
 import { withoutAliasHeaders } from './alias-headers.ts'
 import { ACCEPT_SECONDS, type AgentAccess, CONTAINER, staticConfig } from './static-config.ts'
-import { merged, type Tree } from './tree.ts'
+import { merged, type Tree, valueAt } from './tree.ts'
 
 const HEADER =
   '# Written by `constellation setup --traefik`. Put your changes into custom.yml, and run that again.\n# sha256 '
@@ -110,8 +114,13 @@ export class TraefikFolder {
     const names = Object.keys(Object(providers))
       .map((name) => name.toLowerCase())
       .filter((name) => name !== 'providersthrottleduration')
+    const forTcp = Object.entries(Object(entryPoints)).flatMap(([name, each]) =>
+      /\/udp$/i.test(`${valueAt(each, 'address')}`) ? [] : name,
+    )
     const told = merged(fitting, {
-      providers: { http: { headers: { [PROVIDERS_HEADER]: names.join(' ') } } },
+      providers: {
+        http: { headers: { [PROVIDERS_HEADER]: names.join(' '), [ENTRY_POINTS_HEADER]: forTcp.join(' ') } },
+      },
     })
     const whole = merged(told, this.#custom)
     const guarded = access.hasAliasOption ? withoutAliasHeaders(whole) : whole

@@ -67,6 +67,7 @@ t.test('the file of a release without certificates is ours, and gets the header'
     'X-Constellation-Certificates': access.certificatesSecret,
     'X-Constellation-Ping-Port': '8580',
     'X-Constellation-Providers': 'http',
+    'X-Constellation-Entry-Points': 'web websecure traefik',
   })
 })
 

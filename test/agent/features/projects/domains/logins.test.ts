@@ -27,6 +27,7 @@ async function serverWith(t: Test, more: Partial<LoginSurvey> = {}) {
   const ofCluster = new Set(['login', 'old@file'])
   server.context.surveyLogins = async () => ({
     ofCluster,
+    entryPoints: async () => ['web', 'websecure', 'traefik'],
     lacksFileProvider: async () => true,
     middleware: async (name) => ({ isGuard: true, fault: ofCluster.has(name) ? null : 'is not defined' }),
     faultOfLogin: async () => null,
@@ -193,3 +194,39 @@ t.test('a version records the middlewares of its files that decide who gets in',
   t.same(guards, ['both', 'office'])
   t.ok(isSameContent(version, { ...version, shape }), 'a version of an earlier release lacks them')
 })
+
+t.test(
+  'the plan names an entry point that no Traefik has, and the ways around a guarded router',
+  async (t) => {
+    const { plan } = await serverWith(t, { lacksFileProvider: async () => false })
+    const site = (...more: string[]): string =>
+      labelled(
+        'routers.all.rule=Host(`a`)',
+        'routers.admin.rule=Host(`a`) && PathPrefix(`/admin`)',
+        'routers.admin.middlewares=login',
+        ...more.map((each) => `routers.${each}`),
+      ).replace('ports: ["8080:80"]', 'expose: [80]')
+    const notes = async (...more: string[]) =>
+      (await plan(site(...more))).notes.filter(
+        ({ kind }) => kind === 'closed-route' || kind === 'login-bypass',
+      )
+    const closed = { kind: 'closed-route', where: 'compose.yaml:11' }
+    t.match(await notes('admin.entrypoints=https'), [
+      { ...closed, message: /"admin" names "https", which no Traefik has/ },
+    ])
+    t.match(await notes('admin.entrypoints=web,websecur'), [
+      { ...closed, message: /names "websecur", which/ },
+    ])
+    t.match(await notes('all.entrypoints=https'), [closed])
+    t.match(await notes('admin.entrypoints=websecure'), [
+      { kind: 'login-bypass', message: /^on web, the router "all"/ },
+    ])
+    t.match(await notes('admin.tls.options=clients@file'), [
+      { message: /^Traefik ignores the TLS options of .*"admin"/ },
+    ])
+    t.same(await notes('admin.entrypoints=websecure', 'all.entrypoints=websecure'), [])
+    t.same(await notes('admin.tls.options=clients@file', 'all.tls.options=clients@file'), [])
+    const unknown = await serverWith(t, { entryPoints: async () => null })
+    t.same(notesOf(await unknown.plan(site('admin.entrypoints=https')), 'closed-route'), [])
+  },
+)

@@ -39,6 +39,7 @@ export async function guardedSite(t: Test) {
   const borrowed = new Set<string>()
   site.context.surveyLogins = async () => ({
     ofCluster: new Set(CLUSTER.keys()),
+    entryPoints: async () => null,
     lacksFileProvider: async () => false,
     middleware: async (name) => ({
       isGuard: name !== 'zip',
