@@ -13,6 +13,8 @@ export interface Report {
   /** The first violations of a safety invariant (`safety.ts`), in the same form. They are not among `failures`. */
   readonly violations: readonly string[]
   readonly seconds: number
+  /** Of its process and the programs that this has waited for. The first file of a process also pays for loading shared modules. */
+  readonly processorSeconds: number
 }
 
 /** What stands before the name of a file in the comment that tells where its tests begin. */
@@ -20,8 +22,11 @@ export const BEGIN = 'file: '
 /** The same in a line that does not go through tap, which holds comments back and loses them if the process dies. */
 export const REACHED = '# reached: '
 
+/** Begins the line that tells, after the tests of a file, how many seconds of processor time they took. */
+export const PROCESSOR = 'processor seconds: '
+
 /** These tests run in virtual time, so a busy machine explains no failure of theirs but a timeout. */
-const IS_SIMULATED = /^test\/(sim|swim-sim|linearizability)\//
+const IS_SIMULATED = /^test\/(sim|swim-sim|linearizability|world\/scenes)\//
 /** Begins the message of an InvariantError. tap names a failure after the error that a test threw. */
 const RAFT_INVARIANT = 'raft invariant violated: '
 const FAILURES_MAX = 5
@@ -85,6 +90,7 @@ function readReport(file: string, tap: string): Report {
     failures,
     violations: violations.slice(0, FAILURES_MAX),
     seconds: ms / 1000,
+    processorSeconds: Number(new RegExp(`^# ${PROCESSOR}(.*)`, 'm').exec(tap)?.[1] ?? 0),
   }
 }
 

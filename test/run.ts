@@ -38,6 +38,9 @@ const SETS_UP_ROOT = /^(const \w+ = )?t\.(setTimeout|jobs|testdir)\b/m
 const TOGETHER_MAX = 48
 /** A large young generation saves garbage collections. Stack traces need no source maps, because Node only blanks out the types. */
 const NODE_FLAGS = ['--min-semi-space-size=32']
+/** The simulated world replaces modules of Node, which must happen before anything else loads. */
+const IS_WORLD = /^test\/world\//
+const WORLD_FLAGS = ['--import', join(import.meta.dirname, 'world/install.ts')]
 const TOGETHER = join(import.meta.dirname, 'together.ts')
 
 const { values, positionals } = parseArgs({
@@ -156,8 +159,9 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
     TAP_TIMEOUT: String(timeoutS * files.length),
     TEST_FILES: files.join('\n'),
   }
+  const flags = [...NODE_FLAGS, ...(IS_WORLD.test(files[0] ?? '') ? WORLD_FLAGS : [])]
   // The argument is for tap alone: it names the temporary folders of the tests after the command line.
-  const child = spawn(process.execPath, [...NODE_FLAGS, TOGETHER, files[0] ?? ''], {
+  const child = spawn(process.execPath, [...flags, TOGETHER, files[0] ?? ''], {
     env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
@@ -178,10 +182,11 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
   children.delete(child)
   const read = readReports(files, tap, code)
   const reports = values['no-skips'] ? read.map(withSkipsFailed) : read
-  for (const { file, failed, seconds } of reports) {
+  for (const { file, failed, seconds, processorSeconds } of reports) {
     // The seconds of a report are a sum, also of tests that ran side by side.
     const took = files.length === 1 ? process.uptime() - startedS : seconds
-    print(`${failed === 0 ? 'ok    ' : 'FAILED'} ${took.toFixed(1).padStart(6)} s  ${file}`)
+    const times = `${took.toFixed(1).padStart(6)} s ${processorSeconds.toFixed(1).padStart(6)} s CPU`
+    print(`${failed === 0 ? 'ok    ' : 'FAILED'} ${times}  ${file}`)
   }
   const rest = files.slice(reports.length)
   return rest.length === 0 || isInterrupted ? reports : [...reports, ...(await runTogether(rest))]

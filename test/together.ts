@@ -1,12 +1,12 @@
 /** Runs the test files named in TEST_FILES, one a line, in this process. A comment in the TAP tells where each begins. */
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { flushCompileCache } from 'node:module'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
-import { BEGIN, REACHED } from './report.ts'
+import { BEGIN, PROCESSOR, REACHED } from './report.ts'
 import './strict-patterns.ts'
 
 const root = process.cwd()
@@ -16,6 +16,7 @@ t.teardown = t.after
 t.after(() => removeFolder(t))
 t.beforeEach((test) => test.after(() => removeFolder(test)))
 
+let usedSeconds = 0
 for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
   process.stdout.write(`${REACHED}${file}\n`)
   t.comment(`${BEGIN}${file}`)
@@ -24,8 +25,21 @@ for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
   while (!t.idle) await once(t, 'idle')
   // Node would write the cache only at exit. In a new checkout, all other processes would strip the same types until then.
   flushCompileCache()
+  const before = usedSeconds
+  usedSeconds = processorSeconds()
+  t.comment(`${PROCESSOR}${(usedSeconds - before).toFixed(2)}`)
 }
 t.end()
+
+/** The processor time of this process so far. Only Linux tells that of its ended children, in hundredths of a second (proc(5)). */
+function processorSeconds(): number {
+  const { user, system } = process.cpuUsage()
+  const fields =
+    process.platform === 'linux'
+      ? readFileSync('/proc/self/stat', 'latin1').split(') ').at(-1)?.split(' ')
+      : []
+  return (user + system) / 1e6 + (Number(fields?.[13] ?? 0) + Number(fields?.[14] ?? 0)) / 100
+}
 
 /** Code under test often stores a file in the background. tap's own removal would then fail with ENOTEMPTY, because it tries only once. */
 function removeFolder({ testdirName }: Test): Promise<void> | undefined {

@@ -63,7 +63,7 @@ t.test('a step that dies or plays nothing fails, and only what has passed gets a
     [0, 1],
   )
   const output =
-    'ok        1.5 s  a.ts\nFAILED    2.0 s  b.ts\n\nfailed:\n  b.ts\n    not ok 1 - x\n      diff\n\n3 passed, 2 failed\n'
+    'ok        1.5 s    0.9 s CPU  a.ts\nFAILED    2.0 s    1.1 s CPU  b.ts\n\nfailed:\n  b.ts\n    not ok 1 - x\n      diff\n\n3 passed, 2 failed\n'
   t.same(resultOf(step, output, 1, 9), {
     passed: 3,
     failed: 2,

@@ -78,7 +78,7 @@ export function resultOf(
       .slice(1)
       .join('')
       .match(/^( {2}\S| *not ok ).*/gm) ?? []
-  const ofFiles = [...output.matchAll(/^ok +([\d.]+) s {2}(\S+)$/gm)].map(([, seconds, file]) => [
+  const ofFiles = [...output.matchAll(/^ok +([\d.]+) s .* (\S+)$/gm)].map(([, seconds, file]) => [
     file,
     Number(seconds),
   ])
