@@ -9,12 +9,12 @@ export const STEP_OBJECTS = 256
 const FIRST_STEPS = 24
 const TURN_MS = 5
 
-let lastTurn: Promise<void> = Promise.resolve()
+const turns = { last: Promise.resolve() }
 
 /** Resolves in a later turn of the event loop. Each caller gets a turn of its own, so the work of many does not add up to a stall. */
 export function ownTurn(): Promise<void> {
-  lastTurn = lastTurn.then(() => setImmediate())
-  return lastTurn
+  turns.last = turns.last.then(() => setImmediate())
+  return turns.last
 }
 
 /** Runs all steps without a pause. */

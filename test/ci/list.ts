@@ -26,7 +26,7 @@ export const DEBIAN_TRIALS =
   'test/packages/{cluster,debian,files,forgotten-backups,generations,kernel,reboot,setup,socket}.trial.ts'
 /** The long tests that each run plays: they guard consensus, the data of projects, and what earlier releases have stored. */
 const CORE_FILES = [
-  'test/{nemesis,sim,swim-sim}/**',
+  'test/{nemesis,sim,swim-sim,world}/**',
   'test/providers/{projects,floating-address}/**',
   'test/real/upgrade/**',
   'test/real/{pools,project-data*,project-runner,restic,standby-data}.test.ts',

@@ -24,14 +24,14 @@ export interface ReleaseFileSystem {
 }
 
 const TURN_MS = 10
-let turnEndsAt = 0
+const turn = { endsAt: 0 }
 
 /** To be awaited between two files. It lets the event loop turn every few milliseconds. @throws the reason of the signal */
 export function pace(signal: AbortSignal): Later {
   signal.throwIfAborted()
-  if (performance.now() < turnEndsAt) return
+  if (performance.now() < turn.endsAt) return
   return nextTurn().then(() => {
-    turnEndsAt = performance.now() + TURN_MS
+    turn.endsAt = performance.now() + TURN_MS
   })
 }
 

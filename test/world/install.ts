@@ -1,0 +1,29 @@
+/* The seam. It must be loaded with `--import`, before the product, and `test/run.ts` does that for the files of this folder. */
+
+import { syncBuiltinESMExports } from 'node:module'
+import { replacePrograms } from './node/child-process.ts'
+import { replaceDatagrams } from './node/dgram.ts'
+import { replaceNames } from './node/dns.ts'
+import { watchForEscapes } from './node/escapes.ts'
+import { replaceFiles } from './node/fs.ts'
+import { adaptModules } from './node/loader.ts'
+import { replaceSockets } from './node/net.ts'
+import { replaceProcess } from './node/process.ts'
+import { replaceRandomness } from './node/randomness.ts'
+import { replaceTime } from './node/time.ts'
+import { replaceTls } from './node/tls.ts'
+
+// Texts with a local time must be the same on every machine.
+process.env.TZ = 'UTC'
+replaceTime()
+replaceRandomness()
+replaceProcess()
+replaceFiles()
+replaceSockets()
+replaceDatagrams()
+replaceNames()
+replaceTls()
+replacePrograms()
+watchForEscapes()
+syncBuiltinESMExports()
+adaptModules()

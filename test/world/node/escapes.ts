@@ -1,0 +1,39 @@
+import { createHook } from 'node:async_hooks'
+import crypto from 'node:crypto'
+import zlib from 'node:zlib'
+import { currentProcess, outside } from '../kernel/process.ts'
+import { refusals, replace } from './replace.ts'
+
+/** The kinds of Node's asynchronous resources that wait for nothing outside the process. */
+const HARMLESS =
+  /^(TickObject|Microtask|HTTPINCOMINGMESSAGE|HTTPCLIENTREQUEST|DNSCHANNEL|QueuedRequest|bound-anonymous-fn|content-type-parser:run|STREAM_END_OF_STREAM|ZLIB|\w+REQUEST)$/
+
+/**
+ * Fails the scene when one of its processes waits for something real, which would make it depend on the speed of the machine. Real
+ * timers are cancelled instead: Node's HTTP server sets them for itself, and must not be woken from outside.
+ */
+export function watchForEscapes(): void {
+  // These have the same kinds of resources as their synchronous forms, but work in real threads.
+  replace(
+    zlib,
+    refusals(
+      zlib,
+      'zlib',
+      Object.keys(zlib).filter((name) => name.endsWith('Sync') || name === 'crc32'),
+    ),
+  )
+  for (const name of ['generateKeyPair', 'hkdf', 'pbkdf2', 'randomFill', 'scrypt'])
+    replace(crypto, { [name]: ({ host }) => host.world.refuse(`crypto.${name}`) })
+  replace(SubtleCrypto.prototype, refusals(SubtleCrypto.prototype, 'crypto.subtle', []))
+  createHook({
+    trackPromises: false,
+    init(_id, type, _trigger, resource) {
+      if (type === 'TickObject') return
+      const process = currentProcess()
+      if (process === undefined || HARMLESS.test(type)) return
+      if (type === 'Timeout') outside(() => queueMicrotask(() => clearTimeout(resource as NodeJS.Timeout)))
+      else
+        process.host.world.fail(new Error(`the simulated world does not implement what uses a real ${type}`))
+    },
+  } as Parameters<typeof createHook>[0]).enable()
+}

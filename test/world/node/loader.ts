@@ -1,0 +1,64 @@
+import { createRequire, registerHooks } from 'node:module'
+import type { Bug } from '../bugs/bug.ts'
+import { currentProcess, outside } from '../kernel/process.ts'
+import { OF_EACH_PROCESS } from './state.ts'
+
+const CHECKOUT = new URL('../../../', import.meta.url).href
+const PRODUCT = /^(agent|consensus|discovery|providers|runtime)\/.*\.ts$/
+/** Libraries that would leave the world through code of their own, and what takes their place. */
+const SUBSTITUTES: Readonly<Record<string, string>> = {
+  'classic-level': new URL('./level.ts', import.meta.url).href,
+}
+/** The bug of this run, if `bugs.test.ts` has started it. */
+const EDITS: Bug['edits'] = JSON.parse(process.env.TEST_EDITS ?? '[]')
+
+/** Stands for an object of which each process has its own, and makes that on first use. */
+function ofEachProcess<T extends object>(make: () => T): T {
+  const real = make()
+  const own = (): T => (currentProcess()?.globals.getOrInsertComputed(make, make) as T | undefined) ?? real
+  return new Proxy(real, {
+    get(_, name) {
+      const owner = own()
+      const value = Reflect.get(owner, name)
+      return typeof value === 'function' ? value.bind(owner) : value
+    },
+    set: (_, name, value) => Reflect.set(own(), name, value),
+  })
+}
+
+/** Loads a module without letting real time pass. A module is shared by all processes, so it is evaluated outside the world. */
+function loaderFor(url: string): (specifier: string) => unknown {
+  return (specifier) => outside(() => createRequire(url)(specifier))
+}
+
+function adapted(file: string, source: string): string {
+  let text = source
+  for (const { from, to } of EDITS.filter((edit) => edit.file === file)) {
+    if (text.split(from).length !== 2) throw new Error(`${file} does not have this exactly once: ${from}`)
+    text = text.replace(from, () => to)
+  }
+  text = text
+    .replaceAll(/(?<!typeof |[\w.`])import\((?=\s*')/g, 'Promise.try(world$.loaderFor(import.meta.url), ')
+    .replace('createRequire(importer.url)(', 'world$.loaderFor(importer.url)(')
+  for (const name of OF_EACH_PROCESS[file] ?? []) {
+    const declaration = new RegExp(`^((?:export )?const ${name}\\b[^=]*= )(.+?);?$`, 'm')
+    if (!declaration.test(text)) throw new Error(`${file} has no constant ${name} on one line`)
+    text = text.replace(declaration, '$1world$$.ofEachProcess(() => ($2))')
+  }
+  return text
+}
+
+/** Adapts the product's modules as they are loaded: `import()` takes no real time, and no state is shared between processes. */
+export function adaptModules(): void {
+  Object.assign(globalThis, { world$: { loaderFor, ofEachProcess } })
+  registerHooks({
+    resolve: (specifier, context, next) => next(SUBSTITUTES[specifier] ?? specifier, context),
+    load(url, context, next) {
+      const loaded = next(url, context)
+      const file = url.slice(CHECKOUT.length)
+      return PRODUCT.test(file) || file in OF_EACH_PROCESS
+        ? { ...loaded, source: adapted(file, String(loaded.source)) }
+        : loaded
+    },
+  })
+}

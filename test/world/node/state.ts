@@ -1,0 +1,9 @@
+/** By file, the constants that hold state of which each simulated process needs its own. `scripts/lint/seam.ts` finds new ones. */
+export const OF_EACH_PROCESS: Readonly<Record<string, readonly string[]>> = {
+  'agent/features/projects/api/operating.ts': ['comparisons'],
+  'node_modules/mortice/dist/src/mortice.js': ['mutexes'],
+  'providers/sources/releases/disk.ts': ['turn'],
+  'runtime/atomic-file.ts': ['lastWrites'],
+  'runtime/coarse-timers.ts': ['coarseTimers'],
+  'runtime/steps.ts': ['turns'],
+}

@@ -1,0 +1,198 @@
+import type { User } from '../kernel/files.ts'
+import type { Host } from '../kernel/host.ts'
+import type { Process } from '../kernel/process.ts'
+
+const RESTART_MS = 1000
+const NOTIFY_SOCKET = '/run/systemd/notify'
+
+/** What a unit file says. */
+export interface UnitFile {
+  readonly argv: readonly string[]
+  /** What `systemctl show` tells, such as `User`. */
+  readonly properties?: Readonly<Record<string, string>>
+  /** With `Type=notify` a start ends when the process says `READY=1`. */
+  readonly notifies?: boolean
+  readonly stopMs: number
+  readonly watchdogMs?: number
+  /** Exit codes after which it is not started again. */
+  readonly finalCodes?: readonly number[]
+  /** Makes its folders, and answers who runs it with which variables. */
+  prepare?(): { readonly user: User; readonly env: Readonly<Record<string, string>> }
+}
+
+/** A service with `Restart=on-failure`. Its output goes to the trace. */
+export class Unit {
+  readonly name: string
+  readonly file: UnitFile
+  isEnabled = false
+  state: 'inactive' | 'activating' | 'active' | 'deactivating' | 'failed' = 'inactive'
+  process: Process | null = null
+  readonly #host: Host
+  readonly #manager: () => Process
+  readonly #waiters = new Set<() => void>()
+  #deadline: { run: unknown } = { run: null }
+
+  constructor(host: Host, manager: () => Process, name: string, file: UnitFile) {
+    this.#host = host
+    this.#manager = manager
+    this.name = name
+    this.file = file
+  }
+
+  /** Starts the process unless it runs. */
+  launch(): void {
+    if (this.process !== null) return
+    const host = this.#host
+    const { argv, notifies, watchdogMs, prepare } = this.file
+    const { user, env } = prepare?.() ?? {}
+    const notifying = {
+      NOTIFY_SOCKET,
+      ...(watchdogMs !== undefined && { WATCHDOG_USEC: String(watchdogMs * 1000) }),
+    }
+    const process = host.spawn(argv, { ...(user && { user }), env: { ...env, ...(notifies && notifying) } })
+    this.process = process
+    for (const stream of [process.stdout, process.stderr])
+      stream
+        .setEncoding('utf8')
+        .on('data', (text: string) => host.world.note(`${host.name} ${this.name}`, text))
+    process.stdin.end()
+    process.atEnd.add(() => this.#ended(process))
+    this.#enter(notifies ? 'activating' : 'active')
+  }
+
+  /** Resolves with whether it has started. */
+  async start(caller: Process): Promise<boolean> {
+    this.launch()
+    const { process } = this
+    await this.#until(caller, () => this.state !== 'activating' || this.process !== process)
+    return this.state === 'active'
+  }
+
+  async stop(caller: Process): Promise<void> {
+    if (this.process === null) return this.#enter('inactive')
+    this.#enter('deactivating')
+    this.#killAfter(this.file.stopMs, 'SIGKILL')
+    this.process.kill('SIGTERM')
+    await this.#until(caller, () => this.state !== 'deactivating')
+  }
+
+  /** Takes one line of `systemd-notify`. */
+  notify(line: string): void {
+    const [name, value] = line.split('=')
+    const { watchdogMs } = this.file
+    if (name === 'EXTEND_TIMEOUT_USEC') this.#killAfter(Number(value) / 1000, 'SIGKILL')
+    if (name === 'READY' && this.state === 'activating') this.#enter('active')
+    if ((name === 'READY' || name === 'WATCHDOG') && this.state === 'active' && watchdogMs !== undefined)
+      this.#killAfter(watchdogMs, 'SIGABRT')
+  }
+
+  #killAfter(delayMs: number, signal: NodeJS.Signals): void {
+    const { process } = this
+    this.#deadline.run = null
+    this.#deadline = this.#manager().after(delayMs, () => process?.kill(signal))
+  }
+
+  #ended({ ending }: Process): void {
+    const host = this.#host
+    this.process = null
+    if (!host.isOn) {
+      this.#enter('inactive')
+      return
+    }
+    host.world.note(`${host.name} systemd`, `${this.name} has ended: ${ending?.signal ?? ending?.code}`)
+    if (this.state === 'deactivating' || ending?.code === 0) {
+      this.#enter('inactive')
+      return
+    }
+    if (this.file.finalCodes?.includes(ending?.code ?? 0)) {
+      this.#enter('failed')
+      return
+    }
+    this.#enter('activating')
+    this.#manager().after(RESTART_MS, () => this.state === 'activating' && this.launch())
+  }
+
+  #enter(state: Unit['state']): void {
+    this.state = state
+    for (const look of this.#waiters) look()
+  }
+
+  #until(caller: Process, holds: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      const look = (): unknown => holds() && this.#waiters.delete(look) && caller.after(0, resolve)
+      this.#waiters.add(look)
+      look()
+    })
+  }
+}
+
+/** The service manager of a host, with `systemctl` and `systemd-notify`. */
+export class Systemd {
+  readonly #host: Host
+  readonly #units = new Map<string, Unit>()
+  /** The process with the id 1. */
+  #process: Process | null = null
+  /** The verb of the last job. */
+  #job = ''
+
+  constructor(host: Host) {
+    this.#host = host
+    host.install('/usr/bin/systemctl', (args, process) => this.#systemctl(args, process))
+    host.install('/usr/bin/systemd-notify', async (lines) => {
+      // Only one unit of a host notifies.
+      const unit = [...this.#units.values()].find(({ file }) => file.notifies)
+      for (const line of lines) unit?.notify(line)
+      return 0
+    })
+    host.atBoot.push(() => {
+      this.#process = host.start(['/sbin/init'], () => new Promise(() => {}))
+      host.makeFolder('/run/systemd/system')
+      for (const unit of this.#units.values()) if (unit.isEnabled) unit.launch()
+    })
+  }
+
+  /** Installs a unit, which is disabled. The name has no suffix. */
+  add(name: string, file: UnitFile): Unit {
+    const unit = new Unit(this.#host, () => this.#process as Process, name, file)
+    this.#units.set(name, unit)
+    return unit
+  }
+
+  async #systemctl(args: readonly string[], process: Process): Promise<number> {
+    const [verb, name = ''] = args.filter((word) => !word.startsWith('-'))
+    const unit = this.#units.get(name.replace(/\.service$/, ''))
+    const print = (text: string, code = 0, stream = process.stdout): number => {
+      if (text !== '') stream.write(`${text}\n`)
+      return code
+    }
+    if (verb === 'daemon-reload') return 0
+    if (verb === 'is-system-running') return print('running')
+    if (verb === 'is-active') return print(unit?.state ?? 'inactive', unit?.state === 'active' ? 0 : 3)
+    if (verb === 'is-enabled' && unit !== undefined)
+      return unit.isEnabled ? print('enabled') : print('disabled', 1)
+    if (verb === 'list-jobs' && unit !== undefined)
+      return print(unit.state === 'deactivating' ? `1 ${unit.name}.service ${this.#job} running` : '')
+    if (verb === 'show') return print(name.includes('*') ? '' : this.#show(unit, args))
+    if (!/^(enable|disable|start|stop|restart)$/.test(verb ?? '') || args.length > 2)
+      return this.#host.world.refuse(`systemctl ${args.join(' ')}`)
+    if (unit === undefined) return print(`Unit ${name} not found.`, 5, process.stderr)
+    this.#job = verb as string
+    if (verb === 'enable' || verb === 'disable') unit.isEnabled = verb === 'enable'
+    if (verb === 'stop' || verb === 'restart') await unit.stop(process)
+    if ((verb !== 'start' && verb !== 'restart') || (await unit.start(process))) return 0
+    return print(`Job for ${unit.name}.service failed.`, 1, process.stderr)
+  }
+
+  #show(unit: Unit | undefined, args: readonly string[]): string {
+    const known: Record<string, string | undefined> = {
+      LoadState: unit === undefined ? 'not-found' : 'loaded',
+      ActiveState: unit?.state ?? 'inactive',
+      MainPID: String(unit?.process?.pid ?? 0),
+      ...unit?.file.properties,
+    }
+    const names = args.flatMap((word) => /^--property=(.*)/.exec(word)?.[1]?.split(',') ?? [])
+    const shown = (name: string): string =>
+      known[name] ?? this.#host.world.refuse(`the property ${name} of a unit`)
+    return names.map((name) => (args.includes('--value') ? shown(name) : `${name}=${shown(name)}`)).join('\n')
+  }
+}
