@@ -55,8 +55,13 @@ export class Bypasses {
 
   /** Notes the routers that could serve the requests of a guard in its place. Returns the first reason that is worth a finding. */
   find(guard: Guard, wider: readonly RankedRouter[]): Bypass | undefined {
+    // A name that a wider router has too cannot be wrong without breaking that router, which its users would notice.
+    const believed =
+      this.#facts.entryPoints ??
+      wider.flatMap((each) => (this.#isNear(each, guard) ? textsOf(each.value.entryPoints) : []))
+    const wrong = textsOf(guard.router.value.entryPoints).filter((name) => !believed.includes(name))
     const found = wider.flatMap((other) => {
-      const bypass = this.#bypassBy(other, guard, wider)
+      const bypass = this.#bypassBy(other, guard, wrong)
       if (bypass === null) return []
       const meant = this.#meantFor(other, guard)
       const isTold = meant !== null && (meant.hasHost || !meant.isWider)
@@ -87,11 +92,14 @@ export class Bypasses {
     }
   }
 
-  /** `at` has the entry points on which `other` is closed, or none for its default ones. */
+  /**
+   * Tells whether `other` must be closed for a guard. `at` has the entry points for that, or none for its default ones.
+   * @param wrong the entry points of the guard that the poller lacks, or may lack
+   */
   #bypassBy(
     other: RankedRouter,
     guard: Guard,
-    wider: readonly RankedRouter[],
+    wrong: readonly string[],
   ): (Bypass & { readonly at: readonly string[] }) | null {
     const { ranking, objects, entryPoints: known, originOf } = this.#facts
     const { router, absence, from } = guard
@@ -109,10 +117,6 @@ export class Bypasses {
     // TLS options alone guard nothing on plain HTTP.
     const hasOnlyOptions = hasTlsOptions(router.value) && objects.guardsOf(router.value).length === 0
     if (hasOnlyOptions && other.value.tls === undefined && absence === undefined) return null
-    // A name that a wider router has too cannot be wrong without breaking that router, which its users would notice.
-    const believed =
-      known ?? wider.flatMap((each) => (this.#isNear(each, guard) ? textsOf(each.value.entryPoints) : []))
-    const wrong = own.filter((name) => !believed.includes(name))
     const exposed = (theirs.length > 0 ? theirs : known)?.filter(
       (name) => !own.includes(name) && name !== 'traefik' && known?.includes(name) !== false,
     )
