@@ -1,4 +1,4 @@
-import type { LoginFacts } from '../../providers/traefik/logins/middlewares.ts'
+import type { LoginFacts } from '../../providers/traefik/logins/steps.ts'
 import type { JsonObject } from '../../providers/traefik/syntax/json.ts'
 import type { Additions } from '../../providers/traefik/view/additions.ts'
 import type { TraefikDocument } from '../../providers/traefik/view/served.ts'

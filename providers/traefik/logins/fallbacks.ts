@@ -9,9 +9,9 @@ import { type JsonObject, objectAt, textsOf } from '../syntax/json.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
 import { type Bypass, Bypasses, type Guard } from './bypasses.ts'
 import { hasTlsOptions, SectionObjects } from './guarded-routers.ts'
-import { CLOSED, type LoginFacts } from './middlewares.ts'
 import { type RankedRouter, Ranking } from './ranking.ts'
 import { type DocumentRouter, originName, ROUTERS } from './routers.ts'
+import { CLOSED, type LoginFacts } from './steps.ts'
 
 /** A guarded router that does not get its requests, which are closed instead. */
 export interface DroppedRouter extends Pick<DocumentRouter, 'section' | 'name' | 'value' | 'from'>, Bypass {

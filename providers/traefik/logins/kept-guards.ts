@@ -9,7 +9,7 @@
 import { Collector } from '../../../runtime/immutable-map.ts'
 import { atOnce } from '../../../runtime/steps.ts'
 import { priorityOf } from '../document/duplicates.ts'
-import { byPrecedence, PROJECT } from '../document/merge.ts'
+import { PROJECT } from '../document/merge.ts'
 import type { Contribution } from '../instance/contribution.ts'
 import { type DocumentPart, type PartMap, perPart } from '../parts/part.ts'
 import { alternativesOf } from '../rules/alternatives.ts'
@@ -27,6 +27,7 @@ import {
   routerDigest,
   varyingRouterDigest,
 } from './route-matching.ts'
+import { routersIn } from './routers.ts'
 
 /** What the cluster remembers about the routes of one project. */
 export interface KeptGuards {
@@ -58,7 +59,7 @@ export interface GuardedPiece {
   readonly routes: readonly GuardedRoute[]
 }
 
-const ROUTERS = new Collector(perPart(routersIn))
+const ROUTERS = new Collector(perPart(projectRoutersIn))
 const MATCHES = new WeakMap<
   ProjectRouter,
   { readonly kept: KeptGuards; readonly routes: readonly GuardedRoute[] }
@@ -153,46 +154,35 @@ function enclosed(rule: string): string {
   return `(${alternativesOf(rule).join(' || ')})`
 }
 
-function routersIn({ contributions, document }: DocumentPart): readonly ProjectRouter[] {
-  if (!contributions.some(({ labels }) => labels.has(PROJECT))) return []
-  const declarations = contributions
-    .toSorted(byPrecedence)
-    .flatMap((from) =>
-      from.declared.flatMap((object) => (object.kind === 'routers' ? { ...object, from } : [])),
-    )
-  const byKey = Map.groupBy(declarations, ({ key }) => key)
-  return ['http', 'tcp'].flatMap((section) =>
-    Object.keys(objectAt(document, section, 'routers')).flatMap((name): ProjectRouter | [] => {
-      // A derived router, such as `web.on.n1`, has the name of its origin before the first dot.
-      const [origin] = byKey.get(`${section}.routers.${name.split('.', 1)[0]}`) ?? []
-      const { labels } = origin?.from ?? {}
-      const project = labels?.get(`${PROJECT}.part-of`) ?? labels?.get(PROJECT)
-      if (origin === undefined || labels === undefined || project === undefined) return []
-      const value = objectAt(document, section, 'routers', name)
-      const service = objectAt(document, section, 'services', String(value.service))
-      // The router for plain HTTP of a domain has the labels of the one for HTTPS.
-      const ofDomain = origin.name.replace(/-http$/, '')
-      const labelled = labels.get(DOMAIN_ROUTERS)?.split(',').includes(ofDomain) ? ofDomain : origin.name
-      const ruleLabel = `traefik.${section}.routers.${labelled}.rule`.toLowerCase()
-      const hasRule = labels.keys().some((label) => label.toLowerCase() === ruleLabel)
-      const isByHost = labels.has(`${PROJECT}.by-host`)
-      const [host] = name === origin.name ? [] : (scopeOf(String(value.rule)).hosts ?? [])
-      // The rule of a project whose labels differ by host may name the node by itself.
-      const isOwnHost = isByHost && value.priority !== origin.value.priority
-      return {
-        ...{ project, section, name, value, from: origin.from },
-        rule: hasRule ? String((isOwnHost ? value : origin.value).rule) : '',
-        entryPoints: textsOf(value.entryPoints),
-        service: origin.from.instance.service.name,
-        digests: [
-          routerDigest(labels, section, labelled),
-          ...(isByHost ? [varyingRouterDigest(section, labelled)] : []),
-        ],
-        named: textsOf(value.middlewares)
-          .concat(textsOf(service.middlewares))
-          .map((each) => withoutHost(ownName(each))),
-        nodeHost: isOwnHost ? undefined : host,
-      }
-    }),
-  )
+function projectRoutersIn(part: DocumentPart): readonly ProjectRouter[] {
+  if (!part.contributions.some(({ labels }) => labels.has(PROJECT))) return []
+  return routersIn(part).flatMap(({ section, name, value, origin, from }): ProjectRouter | [] => {
+    const { labels } = from
+    const project = labels.get(`${PROJECT}.part-of`) ?? labels.get(PROJECT)
+    if (project === undefined) return []
+    const service = objectAt(part.document, section, 'services', String(value.service))
+    // The router for plain HTTP of a domain has the labels of the one for HTTPS.
+    const ofDomain = origin.name.replace(/-http$/, '')
+    const labelled = labels.get(DOMAIN_ROUTERS)?.split(',').includes(ofDomain) ? ofDomain : origin.name
+    const ruleLabel = `traefik.${section}.routers.${labelled}.rule`.toLowerCase()
+    const hasRule = labels.keys().some((label) => label.toLowerCase() === ruleLabel)
+    const isByHost = labels.has(`${PROJECT}.by-host`)
+    const [host] = name === origin.name ? [] : (scopeOf(String(value.rule)).hosts ?? [])
+    // The rule of a project whose labels differ by host may name the node by itself.
+    const isOwnHost = isByHost && value.priority !== origin.value.priority
+    return {
+      ...{ project, section, name, value, from },
+      rule: hasRule ? String((isOwnHost ? value : origin.value).rule) : '',
+      entryPoints: textsOf(value.entryPoints),
+      service: from.instance.service.name,
+      digests: [
+        routerDigest(labels, section, labelled),
+        ...(isByHost ? [varyingRouterDigest(section, labelled)] : []),
+      ],
+      named: textsOf(value.middlewares)
+        .concat(textsOf(service.middlewares))
+        .map((each) => withoutHost(ownName(each))),
+      nodeHost: isOwnHost ? undefined : host,
+    }
+  })
 }

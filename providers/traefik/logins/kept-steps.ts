@@ -4,7 +4,8 @@ import { objectAt, sameJson, textsOf } from '../syntax/json.ts'
 import { ownName } from '../syntax/references.ts'
 import type { GuardedRoute } from './guarded-route.ts'
 import { type GuardedPiece, guardedPieces, type ProjectRouter } from './kept-guards.ts'
-import { CLOSED, type LoginFacts, type MiddlewareStep, type Middlewares, mayGuard } from './middlewares.ts'
+import type { Middlewares } from './middlewares.ts'
+import { CLOSED, type LoginFacts, type MiddlewareStep, mayGuard } from './steps.ts'
 
 /** A router, or a part of one, with the guards that are added to it. */
 export interface KeptPiece extends GuardedPiece {

@@ -1,69 +1,19 @@
 import { hash } from 'node:crypto'
-import { formatHostPort, isLoopback } from '../../../discovery/host-port.ts'
 import { listed } from '../../../runtime/words.ts'
 import { nameOn } from '../document/host-objects.ts'
 import { byPrecedence, PROJECT } from '../document/merge.ts'
 import { faultsOf } from '../instance/faults.ts'
 import { SENTINEL } from '../instance/mistakes.ts'
 import { isGuard, isPerProject } from '../syntax/guards.ts'
-import { canonicalJson, type JsonObject, newObject, objectAt, sameJson, textsOf } from '../syntax/json.ts'
+import { canonicalJson, type JsonObject, objectAt, sameJson, textsOf } from '../syntax/json.ts'
 import { ownName, withoutHost } from '../syntax/references.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
-import { mayNameContainer, NAMED_ORIGIN } from '../targets/targets.ts'
-import type { TraefikDocument } from '../view/served.ts'
-import { type Call, CLUSTER, callOf, contestedBy, digestKey, rivalsIn } from './calls.ts'
-import type { ClusterMiddlewares } from './cluster-middlewares.ts'
-import { type Callee, type CallFacts, calleeOf } from './copies.ts'
-import type { GuardLabels } from './guard-definition.ts'
+import { AddedMiddlewares } from './added-middlewares.ts'
+import { CLUSTER, callOf, contestedBy, digestKey, rivalsIn } from './calls.ts'
+import { calleeOf } from './copies.ts'
 import { type DefinitionInForce, definitionsInForce, type Replacement } from './kept-definitions.ts'
-import type { KeptGuards } from './kept-guards.ts'
+import { CLOSED, type LoginFacts, type MiddlewareStep, mayGuard } from './steps.ts'
 import { callerOf, isOtherVersion } from './users.ts'
-
-/** All that decides what the middlewares of a document become for one poller. */
-export interface LoginFacts extends CallFacts {
-  readonly document: Pick<TraefikDocument, 'parts' | 'objects'>
-  readonly cluster: ClusterMiddlewares
-  /** The guards that the files of deployed projects define, as `PROJECT/@NAME`. Their containers may not have started. */
-  readonly guardsInFiles?: ReadonlySet<string>
-  /** The routes that must stay guarded, by project. */
-  readonly kept?: ReadonlyMap<string, KeptGuards> | undefined
-  /** Gives the labels of the definitions in `kept`. */
-  readonly guardLabels?: GuardLabels | undefined
-  /** The project whose deploy is planned. Its routes do not use what its running containers define. */
-  readonly replaced?: string
-  /** The poller shares the network of this host. Any other may resolve the names of containers by itself. */
-  readonly isOnHostNetwork: boolean
-  /** The entry points of the poller, if it tells them. */
-  readonly entryPoints?: readonly string[] | undefined
-  /** The ids of this host's instances that share no network with its Traefik's container. */
-  readonly apart?: ReadonlySet<string>
-  /** The names that this host resolves only by a wildcard record. */
-  readonly wildcardNames?: ReadonlySet<string>
-}
-
-/** One middleware that a request passes, after chains are resolved. */
-export interface MiddlewareStep {
-  /** As labels name it. */
-  readonly written: string
-  /** Its name in the answer to the poll; null for error pages that are left out. */
-  readonly name: string | null
-  readonly type?: string
-  readonly value?: JsonObject
-  /** Why it does not work, as the rest of a sentence about it. */
-  readonly fault?: string
-  /** The fault is that several projects define it. */
-  readonly isAmbiguous?: boolean
-  /** The route that has this guard only because it had it in another version. */
-  readonly keptFor?: string
-  /** It has the definition of a later deploy, and not that of the container's labels. */
-  readonly isKept?: boolean
-  /** Only Traefik knows whether it can build this middleware. */
-  readonly isUncertain?: boolean
-  readonly call?: Call
-  readonly callee?: Callee
-  /** The host name that is left for Traefik to resolve. */
-  readonly unresolved?: string
-}
 
 interface Definition {
   readonly value: JsonObject
@@ -74,28 +24,18 @@ interface Definition {
   readonly kept?: Replacement | undefined
 }
 
-/** Name of the middleware that answers 503. It has a dot, so no label can define it. */
-export const CLOSED = 'constellation.closed'
-/** No connection comes from the broadcast address. */
-export const CLOSING: JsonObject = {
-  ipAllowList: { sourceRange: ['255.255.255.255/32'], rejectStatusCode: 503 },
-}
 const NO_EFFECT: JsonObject = { chain: { middlewares: [SENTINEL] } }
 /** Chains that name each other several times would multiply. */
 const STEPS_MAX = 256
 
-/** Tells whether a step may decide who gets in. */
-export function mayGuard({ value }: MiddlewareStep): boolean {
-  return value === undefined || isGuard(value)
-}
-
 /** Resolves the names of middlewares, and collects the objects that the answer to a poll needs for them. */
 export class Middlewares {
   /** The objects that are added to the document, or replace those in it. */
-  readonly added = { middlewares: newObject(), services: newObject() }
+  readonly added: AddedMiddlewares['objects']
   /** What the cluster must store: the projects of guards by `USING_PROJECT/@NAME`, and their digests by {@link digestKey}. */
   readonly inUse = new Map<string, string>()
   readonly #facts: LoginFacts
+  readonly #added: AddedMiddlewares
   readonly #declared: ReadonlyMap<string, readonly DefinitionInForce[]>
   readonly #known = new Map<string, readonly MiddlewareStep[]>()
   readonly #digests = new Map<string, string>()
@@ -104,6 +44,8 @@ export class Middlewares {
 
   constructor(facts: LoginFacts) {
     this.#facts = facts
+    this.#added = new AddedMiddlewares(facts)
+    this.added = this.#added.objects
     for (const key of facts.guardsInFiles ?? []) {
       const [project = '', name = ''] = key.split('/@')
       this.#inFiles.getOrInsert(name, []).push(project)
@@ -149,7 +91,7 @@ export class Middlewares {
     }
     const name = written.replace(/@http$/, '')
     if (name.includes('@')) return [{ written, name, isUncertain: true }]
-    const value = this.#served('middlewares', name)
+    const value = this.#added.served('middlewares', name)
     if (value === undefined) return [closed(written, 'is not defined')]
     const ofHost = name === withoutHost(name) ? undefined : this.#declarationOnHost(name, project)
     if (ofHost?.kept) return this.#build(written, name, { ...ofHost, project })
@@ -349,86 +291,11 @@ export class Middlewares {
       const others = new Set(further.flatMap((each) => this.of(each, project)))
       return [...own, ...others.values().filter((each) => mayGuard(each) && !own.includes(each))]
     }
-    this.#put(name, value)
-    if (type === 'errors') return [{ ...step, ...this.#errorPages(name, definition) }]
+    this.#added.put(name, value)
+    if (type === 'errors') return [{ ...step, ...this.#added.errorPages(name, definition) }]
     const { usersFile, tls, redis } = objectAt(value, type)
     const isUncertain = type === 'plugin' || (usersFile ?? tls ?? redis) !== undefined
-    return [{ ...step, isUncertain, ...(type === 'forwardAuth' && this.#login(name, definition)) }]
-  }
-
-  #login(name: string, { value, project }: Definition): Partial<MiddlewareStep> {
-    const { isOnHostNetwork, options, node, apart } = this.#facts
-    const auth = objectAt(value, 'forwardAuth')
-    const address = String(auth.address)
-    const [, , hasTls, host = ''] = NAMED_ORIGIN.exec(address) ?? []
-    // A certificate is checked against the name, which an address would replace.
-    const keepsName = project === undefined || (hasTls && objectAt(auth, 'tls').insecureSkipVerify !== true)
-    const call = keepsName ? null : callOf(value, project)
-    const callee = call && calleeOf(call, this.#facts)
-    const found = { ...(call && { call }), ...(callee && { callee }) }
-    const mustTunnel = options.tunnelsOnly !== undefined && !hasTls && mayNameContainer(host)
-    const [copy] = callee?.copies ?? []
-    const lead = (place: string): Partial<MiddlewareStep> => {
-      this.#put(name, {
-        forwardAuth: { ...auth, address: address.replace(NAMED_ORIGIN, (_, start) => start + place) },
-      })
-      return found
-    }
-    if (call && callee && !isOnHostNetwork && !mustTunnel) {
-      if (copy === undefined) return { ...found, fault: downText(call, callee) }
-      const isNeighbour = callee.copies.some(
-        ({ instance }) => instance.node.record.name === node && !apart?.has(instance.service.id),
-      )
-      if (isNeighbour) return host.toLowerCase() === call.name ? found : lead(`${call.name}:${call.port}`)
-      if (isLoopback(copy.place.host))
-        return {
-          ...found,
-          fault: `calls "${call.name}" through a tunnel, for which a Traefik in a bridge network needs \`setup --bridge\``,
-        }
-    }
-    if (copy !== undefined) return lead(formatHostPort(copy.place))
-    if (call && callee) return { ...found, name: CLOSED, fault: downText(call, callee) }
-    return {
-      ...found,
-      ...((mustTunnel || (isOnHostNetwork && call && this.#facts.wildcardNames?.has(call.name))) && {
-        name: CLOSED,
-      }),
-      ...(mayNameContainer(host) && { unresolved: host }),
-    }
-  }
-
-  #errorPages(name: string, { value, project }: Definition): Partial<MiddlewareStep> {
-    const errors = objectAt(value, 'errors')
-    const service = String(errors.service).replace(/@http$/, '')
-    const lead = (to: string): void => this.#put(name, { errors: { ...errors, service: to } })
-    const balanced = this.#served('services', ownName(service))
-    if (balanced !== undefined) {
-      const { servers = [] } = objectAt(balanced, 'loadBalancer')
-      if (balanced.loadBalancer && sameJson(servers, []))
-        return { name: null, fault: `names the service "${service}", which is down` }
-      lead(ownName(service))
-      return {}
-    }
-    if (service.includes('@')) return { isUncertain: true }
-    const call = project === undefined ? null : callOf(value, project)
-    const callee = call && calleeOf(call, this.#facts)
-    if (!call || !callee)
-      return { name: null, ...(call && { call }), fault: `names the service "${service}", which is missing` }
-    const [copy] = callee.copies
-    if (copy === undefined) return { name: null, call, callee, fault: downText(call, callee) }
-    this.added.services[`${name}.pages`] = {
-      loadBalancer: { servers: [{ url: `http://${formatHostPort(copy.place)}` }] },
-    }
-    lead(`${name}.pages`)
-    return { call, callee }
-  }
-
-  #put(name: string, value: JsonObject): void {
-    if (!sameJson(value, this.#served('middlewares', name) ?? '')) this.added.middlewares[name] = value
-  }
-
-  #served(kind: string, name: string): JsonObject | undefined {
-    return this.#facts.document.objects.get(`http.${kind}`)?.get(name)?.value
+    return [{ ...step, isUncertain, ...(type === 'forwardAuth' && this.#added.login(name, definition)) }]
   }
 }
 
@@ -438,8 +305,4 @@ function membersOf(middleware: JsonObject): readonly string[] {
 
 function closed(written: string, fault: string): MiddlewareStep {
   return { written, name: CLOSED, fault }
-}
-
-function downText({ name }: Call, { project }: Callee): string {
-  return `calls "${name}" of the project "${project}", which has no healthy container within reach`
 }

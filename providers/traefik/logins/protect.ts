@@ -5,15 +5,9 @@ import { addFallbacks, type DroppedRouter } from './fallbacks.ts'
 import { CLOSING_TCP, keptTcpMiddlewares } from './kept-definitions.ts'
 import type { ProjectRouter } from './kept-guards.ts'
 import { isSameStep, type KeptPiece, keptPieces } from './kept-steps.ts'
-import {
-  CLOSED,
-  CLOSING,
-  type LoginFacts,
-  type MiddlewareStep,
-  Middlewares,
-  mayGuard,
-} from './middlewares.ts'
+import { Middlewares } from './middlewares.ts'
 import { closeRefused, type RefusedRouter } from './refused.ts'
+import { CLOSED, CLOSING, type LoginFacts, type MiddlewareStep, mayGuard } from './steps.ts'
 import { callerOf, type MiddlewareUser, USERS } from './users.ts'
 
 /** What a poller receives in addition to a document, so that its logins work and never fail open. */

@@ -9,8 +9,9 @@ import { checkRule } from '../rules/check.ts'
 import { type MeantRule, meantBy } from '../rules/meant.ts'
 import { type JsonObject, newObject, objectAt, textsOf } from '../syntax/json.ts'
 import { NEWEST_RELEASE } from '../syntax/schema.ts'
-import { type Middlewares, mayGuard } from './middlewares.ts'
+import type { Middlewares } from './middlewares.ts'
 import { ownerOf, ROUTERS, routersIn } from './routers.ts'
+import { mayGuard } from './steps.ts'
 import { callerOf } from './users.ts'
 
 /** A router of the document that Traefik disables. */

@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net'
 import { includesRoute } from '../../../../providers/projects/model/route-check.ts'
-import { CLOSED } from '../../../../providers/traefik/logins/middlewares.ts'
+import { CLOSED } from '../../../../providers/traefik/logins/steps.ts'
 import { isGuard } from '../../../../providers/traefik/syntax/guards.ts'
 import { type JsonObject, objectAt, textsOf } from '../../../../providers/traefik/syntax/json.ts'
 import { referencesOf } from '../../../../providers/traefik/syntax/references.ts'

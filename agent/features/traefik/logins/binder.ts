@@ -8,7 +8,7 @@ import {
   isDigestKey,
   rivalsIn,
 } from '../../../../providers/traefik/logins/calls.ts'
-import type { MiddlewareStep } from '../../../../providers/traefik/logins/middlewares.ts'
+import type { MiddlewareStep } from '../../../../providers/traefik/logins/steps.ts'
 import { LEVEL, levelOf } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import { OWNERS_REPORT } from './stored.ts'

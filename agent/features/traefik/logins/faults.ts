@@ -1,6 +1,6 @@
 import { projectOfLabels } from '../../../../providers/projects/model/project.ts'
-import { CLOSED, type MiddlewareStep } from '../../../../providers/traefik/logins/middlewares.ts'
 import type { Protection } from '../../../../providers/traefik/logins/protect.ts'
+import { CLOSED, type MiddlewareStep } from '../../../../providers/traefik/logins/steps.ts'
 import { ownName, withoutHost } from '../../../../providers/traefik/syntax/references.ts'
 import { listed } from '../../../../runtime/words.ts'
 import type { RouteFault } from '../../../contract/logins.ts'

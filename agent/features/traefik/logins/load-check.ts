@@ -3,8 +3,8 @@
  * So its entry point `traefik` gets two routers for one path: the first has the middleware, and the second answers only if the first is disabled.
  */
 import { hash } from 'node:crypto'
-import { CLOSED, CLOSING, type MiddlewareStep } from '../../../../providers/traefik/logins/middlewares.ts'
 import type { Protection } from '../../../../providers/traefik/logins/protect.ts'
+import { CLOSED, CLOSING, type MiddlewareStep } from '../../../../providers/traefik/logins/steps.ts'
 import { canonicalJson, newObject } from '../../../../providers/traefik/syntax/json.ts'
 import type { Additions } from '../../../../providers/traefik/view/additions.ts'
 import { markerAnswers, markerRouter } from '../applied-route.ts'

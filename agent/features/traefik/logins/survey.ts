@@ -1,5 +1,6 @@
 import { bindingKey, type Call, callOf } from '../../../../providers/traefik/logins/calls.ts'
-import { Middlewares, mayGuard } from '../../../../providers/traefik/logins/middlewares.ts'
+import { Middlewares } from '../../../../providers/traefik/logins/middlewares.ts'
+import { mayGuard } from '../../../../providers/traefik/logins/steps.ts'
 import { callerOf, DEFINITIONS } from '../../../../providers/traefik/logins/users.ts'
 import { ownName } from '../../../../providers/traefik/syntax/references.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
