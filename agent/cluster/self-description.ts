@@ -13,7 +13,10 @@ import { LEVEL, levelMeta } from './levels/table.ts'
 import { LISTENS_META, listensMeta } from './listeners.ts'
 import { announce } from './settings/announcement.ts'
 
-type Status = Pick<ConsensusStatus, 'clusterId' | 'feed'>
+type Status = Pick<ConsensusStatus, 'clusterId' | 'feed'> & Partial<Pick<ConsensusStatus, 'diskFull'>>
+
+/** The member meta that a node has while it cannot write its log. */
+export const DISK_FULL_META = 'full'
 
 /** What this agent tells the others about itself, as part of its membership. */
 export class SelfDescription {
@@ -34,7 +37,7 @@ export class SelfDescription {
   readonly #added = new Map<string, string>()
   #status: Status = { clusterId: null }
 
-  readonly #optional = new Set<string>()
+  readonly #optional = new Set([DISK_FULL_META])
   readonly #lists = new Set<string>()
 
   constructor(config: Config, { ring }: { readonly ring: RingStore }) {
@@ -55,7 +58,7 @@ export class SelfDescription {
   }
 
   /** Everything that the agent tells, in the few bytes that gossip carries. */
-  meta({ clusterId, feed }: Status): MemberMeta {
+  meta({ clusterId, feed, diskFull }: Status): MemberMeta {
     const keys = announcement(this.#ring.ring)
     const all: Record<string, string> = {
       version: VERSION,
@@ -71,6 +74,7 @@ export class SelfDescription {
       // Only a client has this: the member that feeds it, or '' while it looks for one.
       ...(feed === undefined ? {} : { fed: feed.feeder ?? '' }),
       ...(this.#behindNat ? NAT_META : {}),
+      ...(diskFull ? { [DISK_FULL_META]: '' } : {}),
       ...Object.fromEntries(this.#added),
       ...(keys === null ? {} : { [KEYS_META]: keys }),
     }

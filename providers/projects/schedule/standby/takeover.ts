@@ -37,7 +37,7 @@ export function isAutomatic({ standby }: Pick<PooledProject, 'standby'>, cluster
 export function whyQuorumAtRisk(hosts: readonly string[], cluster: Cluster): string | null {
   const needed = hosts.find((host) => cluster.neededVoters?.includes(host))
   if (needed === undefined || !cluster.survivesVoterLoss) return null
-  return `a voter is away, and the loss of ${needed} would end the quorum`
+  return `a voter is away or has a full disk, and the loss of ${needed} would end the quorum`
 }
 
 /** Tells whether the standby has a current copy of all data, has the files and images to run it, and has found nothing in their way. */
