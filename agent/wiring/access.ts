@@ -6,6 +6,7 @@ import { ANYBODY } from '../security/access/caller.ts'
 import { idleDenials } from '../security/access/rules/warnings.ts'
 import { textOf } from '../security/access/state/directory.ts'
 import type { Policy } from '../security/access/state/records.ts'
+import { unconfirmedMembers } from '../security/access/unconfirmed.ts'
 import { visibleCatalog } from '../security/access/visible-catalog.ts'
 import type { Core } from './core.ts'
 import type { DiscoveryParts } from './facts.ts'
@@ -48,6 +49,7 @@ export function followAccess(parts: Core): void {
     onChange: (listener) => access.onChange(listener),
   })
   findings.add({ find: () => openNodes(access, parts), isShared: true })
+  findings.add({ find: () => absentOpenNodes(parts), isShared: true })
   findings.add({ find: () => uselessDenials(access), isShared: true })
 }
 
@@ -88,4 +90,15 @@ function openNodes(access: AccessControl, { membership }: DiscoveryParts): reado
     .map(({ name: node }) =>
       finding('access-not-enforced', { node, seen: `${node} runs a release without access control` }),
     )
+}
+
+/** A member that is alive has heard of the switch, and refuses requests until it has the rules. */
+function absentOpenNodes(parts: Core): readonly Finding[] {
+  if (parts.access.directory.onSince('access') === null) return []
+  return unconfirmedMembers(parts, parts.client.status())
+    .filter(({ isAway }) => isAway)
+    .map(({ name: node }) => {
+      const seen = `${node} has not confirmed that access control is on, so it may be open to everybody`
+      return finding('access-unconfirmed', { node, seen })
+    })
 }

@@ -1,7 +1,8 @@
 import type { ApiClient } from '../api-client.ts'
-import { records } from '../client-command.ts'
+import { type AnswerFields, records } from '../client-command.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
+import { listed } from './calls.ts'
 import { confirmEnabling } from './poll-warning.ts'
 
 /** Says which members would miss that access control is switched on, and what follows from that; null if there are none. Never rejects. */
@@ -31,4 +32,13 @@ export async function requireAllMembers(
     )
   io.note(`warning: ${problem}, unless it has access.required`)
   if (force !== true) await confirmEnabling(io)
+}
+
+/** Names the members that have not confirmed that access control is on, given an answer with the field `pending`. */
+export function unconfirmedNotes({ pending }: AnswerFields): readonly string[] {
+  const nodes = listed(pending)
+  if (nodes === '') return []
+  return [
+    `warning: these nodes have not confirmed it, and may be open to everybody until they reach another member: ${nodes}`,
+  ]
 }

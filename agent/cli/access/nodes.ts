@@ -2,6 +2,7 @@ import { Argument, type Command } from 'commander'
 import { type ClientOptions, connect, records } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
+import { unconfirmedNotes } from './absent-members.ts'
 import { accessSubcommand, call, show } from './calls.ts'
 
 /** `constellation access nodes|assign|restrict`: the tokens that the nodes use themselves. */
@@ -49,6 +50,7 @@ async function ask(io: CliIo, options: ClientOptions, path: string, body?: objec
   )
   show(io, options, answer, [
     `Access control is ${answer.enabled ? 'on' : 'off'}. Services are ${answer.restrictsServices ? '' : 'not '}restricted.`,
+    ...unconfirmedNotes(answer),
     ...renderTable(['NODE', 'PURPOSE', 'TOKEN'], rows, 'All nodes use the built-in tokens.'),
   ])
 }

@@ -5,7 +5,7 @@ import { type AnswerFields, type ClientOptions, connect } from '../client-comman
 import { type ConfigOptions, configLoader } from '../config-options.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
-import { requireAllMembers } from './absent-members.ts'
+import { requireAllMembers, unconfirmedNotes } from './absent-members.ts'
 import { accessSubcommand, call, listed, show, showSecret } from './calls.ts'
 import { warnOfPollers } from './poll-warning.ts'
 import { disableWarnings } from './sign-in-warnings.ts'
@@ -31,7 +31,7 @@ export function enableCommand(io: CliIo): Command {
         await warnOfPollers(api, io, options)
         const answer = await call(api, '/api/v1/access/enable', { anonymous: options.anonymous })
         showSecret(io, options, answer)
-        if (options.json === true) return
+        if (options.json === true) return io.note(unconfirmedNotes(answer))
         io.note([
           'Access control is on. Commands take the secret from CONSTELLATION_HTTP_TOKEN or --token-file.',
           `Callers without a token get: ${listed(answer.anonymous) || 'only /healthz and other public routes; no /metrics, no Traefik document'}.`,
@@ -96,7 +96,7 @@ export function recoverCommand(io: CliIo): Command {
 /** What the operator should look into, given the answer of `/api/v1/access/enable`. */
 export function notesAfterEnable(answer: AnswerFields): readonly string[] {
   const earlier = `Tokens made earlier are valid now (${answer.earlierTokens}). Check that they are yours: constellation access token list`
-  return [...(answer.earlierTokens === 0 ? [] : [earlier]), ...pendingNotes(answer)]
+  return [...(answer.earlierTokens === 0 ? [] : [earlier]), ...unconfirmedNotes(answer)]
 }
 
 function pendingNotes({ pending }: AnswerFields): readonly string[] {

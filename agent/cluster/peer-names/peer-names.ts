@@ -5,6 +5,7 @@ import type { Logger } from 'pino'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import { KeptFile } from '../../../runtime/kept-file.ts'
+import { isClosed } from '../../security/access/announcement.ts'
 import { levelOf } from '../levels/table.ts'
 
 /** What this node last knew about another. */
@@ -16,6 +17,8 @@ export interface NamedPeer {
   readonly status: 'left' | 'unknown'
   /** What its release understands. A file of 0.2.0 lacks it. */
   readonly level?: number
+  /** Whether it enforced access control. A file of an earlier release lacks it. */
+  readonly isClosed?: boolean
 }
 
 interface PeerNamesCollaborators {
@@ -75,7 +78,7 @@ export class PeerNames {
     const next = new Map(isCurrent ? [] : this.#peers)
     for (const id of [...peers.map((peer) => peer.id), ...cordoned]) {
       const known = id === changed?.id ? changed : (membership.get(id) ?? this.#peers.get(id))
-      if (known !== undefined) next.set(id, named(known))
+      if (known !== undefined) next.set(id, named(known, this.#peers.get(id)))
     }
     if (isDeepStrictEqual(next, this.#peers)) return
     this.#peers = next
@@ -88,11 +91,20 @@ export async function readPeerNames(dataDir: string): Promise<ReadonlyMap<string
   return decode(await readFile(join(dataDir, FILE), 'utf8'))
 }
 
-function named(peer: Member | NamedPeer): NamedPeer {
+function named(peer: Member | NamedPeer, before?: NamedPeer): NamedPeer {
   const { id, name, address } = peer
   const status = peer.status === 'left' ? 'left' : 'unknown'
   const level = 'meta' in peer ? levelOf(peer) : peer.level
-  return { id, name, address, status, ...(typeof level === 'number' && { level }) }
+  // A starting agent announces how it stands on access control before it names its cluster, and may be wrong until then.
+  const closed = 'meta' in peer ? (peer.meta.cluster ? isClosed(peer) : before?.isClosed) : peer.isClosed
+  return {
+    id,
+    name,
+    address,
+    status,
+    ...(typeof level === 'number' && { level }),
+    ...(typeof closed === 'boolean' && { isClosed: closed }),
+  }
 }
 
 function decode(text: string): Map<string, NamedPeer> {

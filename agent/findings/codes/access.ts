@@ -15,6 +15,14 @@ export const ACCESS_CODES = {
       'Access control is on, but a node runs a release without it. Whoever reaches that node may do everything.',
     remedy: 'Upgrade that node, then look through `constellation access token list`.',
   },
+  'access-unconfirmed': {
+    check: 'members',
+    severity: 'fail',
+    meaning:
+      'Access control was enabled while a member was away. If its agent runs, whoever reaches it may read what it knew then, and change its services. It closes when it hears from another member.',
+    remedy:
+      'Bring that host back, or set `access.required` there and restart its agent. If it is gone for good, run `sudo constellation forget NODE`.',
+  },
   'deny-without-effect': {
     check: 'http',
     severity: 'warn',

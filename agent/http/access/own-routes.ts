@@ -6,6 +6,7 @@ import { KnownCallers } from '../../security/access/known-callers.ts'
 import type { Directory } from '../../security/access/state/directory.ts'
 import { assignToken } from '../../security/access/state/edits.ts'
 import { PURPOSES, put } from '../../security/access/state/records.ts'
+import { unconfirmedMembers } from '../../security/access/unconfirmed.ts'
 import { badRequest } from '../base/errors.ts'
 import { sendJson } from '../base/replies.ts'
 import { nullable, query } from '../base/schemas.ts'
@@ -22,7 +23,14 @@ const Texts = Type.Array(Text)
 const Flag = Type.Boolean()
 const Verdict = Type.Object({ allowed: Flag, reason: Text })
 const Assignment = Type.Object({ node: Text, purpose: Text, accessor: Text })
-const State = Type.Object({ enabled: Flag, restrictsServices: Flag, assignments: Type.Array(Assignment) })
+const State = Type.Object({
+  enabled: Flag,
+  restrictsServices: Flag,
+  assignments: Type.Array(Assignment),
+  pending: Type.Array(Text, {
+    description: 'While it is on: the members that have not confirmed that, and may be open',
+  }),
+})
 
 /** /api/v1/access: what Consul's API has no route for. */
 export function addOwnAccessRoutes(routes: RouteTable, context: AccessContext): void {
@@ -140,7 +148,7 @@ function nodes(context: AccessContext): readonly JsonRoute[] {
       method: 'GET',
       url: '/api/v1/access',
       permission: 'acl:read',
-      summary: 'What is switched on, and which tokens the nodes were assigned.',
+      summary: 'What is switched on, who has not confirmed that, and which tokens the nodes were assigned.',
       json: State,
       answer: () => stateJson(context),
     },
@@ -196,14 +204,17 @@ function requireNoLoss({ catalog }: AccessContext, directory: Directory): void {
   throw conflict(`services would leave the catalog: ${names}. Give their nodes the right, or use --force`)
 }
 
-function stateJson({ access: { directory } }: AccessContext): object {
+function stateJson(context: AccessContext): object {
+  const { directory } = context.access
+  const enabled = directory.onSince('access') !== null
   const assignments = [...directory.records.assignment.values()].map(({ id, token }) => {
     const [purpose, node] = id.split('/')
     return { node, purpose, accessor: token }
   })
   return {
-    enabled: directory.onSince('access') !== null,
+    enabled,
     restrictsServices: directory.onSince('services') !== null,
     assignments,
+    pending: enabled ? unconfirmedMembers(context, context.consensus.status()).map(({ name }) => name) : [],
   }
 }

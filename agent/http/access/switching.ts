@@ -77,6 +77,12 @@ export async function enable(
     ...identities,
   ]
   const switched = await followed(context, after.onSince('access') ?? 0)
+  // The answer of Consul's bootstrap has no place for these.
+  if (switched.pending.length > 0)
+    context.log.warn(
+      { nodes: switched.pending },
+      'some nodes have not confirmed access control, and may be open',
+    )
   await awaitAcceptance(context)
   return {
     accessor: token.id,

@@ -74,6 +74,8 @@ export class AccessControl {
   #isListening = false
   /** Whether it is to join a cluster of which it knows nothing yet. */
   #isNew: boolean
+  /** `lost`: it has been without a leader, and may be far behind. `asking`: it has one again, and waits for the newest rules. */
+  #contact: 'kept' | 'lost' | 'asking' = 'kept'
   #expiry: NodeJS.Timeout | undefined
 
   constructor(options: AccessOptions, collaborators: AccessCollaborators) {
@@ -232,12 +234,25 @@ export class AccessControl {
   }
 
   readonly #review = (): void => {
+    this.#followLeader()
     const next = this.#judge()
     if (next !== 'listening') this.#isListening = false
     if (next === this.#status && this.directory === this.#callers.directory) return
     this.#status = next
     this.#callers = new KnownCallers(this.directory, this.#with.wall, () => this.projectNames())
     this.#tell()
+  }
+
+  /** Keeps `#contact` up to date while access control is off. */
+  #followLeader(): void {
+    if (this.#with.client.status().leader === null) this.#contact = 'lost'
+    else if (this.#contact === 'lost' && !this.#isSwitchedOn) {
+      this.#contact = 'asking'
+      const end = (contact: 'kept' | 'lost') => () => {
+        if (this.#contact === 'asking') this.#contact = contact
+      }
+      this.current({}).then(end('kept'), end('lost'))
+    }
   }
 
   #judge(): AccessStatus {
@@ -251,9 +266,9 @@ export class AccessControl {
       // A new node that is half-way through the log would accept tokens that were revoked later.
       return basis === 'leader' ? 'on' : 'behind'
     }
-    const { id, clusterId, leader } = status
-    // A node that follows a leader learns of the switch from the log.
-    if (basis === 'leader' && leader !== null && this.#status === 'off') return 'off'
+    const { id, clusterId } = status
+    // A node that follows a leader learns of the switch from the log. One that was cut off may need long for the log that it has missed.
+    if (basis === 'leader' && this.#contact === 'kept' && this.#status === 'off') return 'off'
     const others = this.#with.membership
       .members()
       .filter(

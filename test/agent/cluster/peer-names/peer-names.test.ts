@@ -1,5 +1,7 @@
+import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { PeerNames } from '../../../../agent/cluster/peer-names/peer-names.ts'
+import { unconfirmedMembers } from '../../../../agent/security/access/unconfirmed.ts'
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { memoryLog } from '../../../discovery/health/fixtures.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
@@ -50,6 +52,30 @@ t.test('a peer that the membership has forgotten is listed and removed by its na
   await remove('/api/v1/raft/peers/n9')
   await remove(`/v1/operator/raft/peer?address=${address}`)
   t.same(consensus.removed, ['peer-9', 'peer-9'])
+})
+
+t.test('a peer that has missed `access enable` is named also after a restart of this agent', async (t) => {
+  const base = t.testdir({ '0': {}, '0!': {}, '12': {} })
+  for (const [acl, names] of [
+    ['0', ['n9']],
+    ['0!', []],
+    ['12', []],
+  ] as const) {
+    const dataDir = join(base, acl)
+    await run(dataDir, { ...LEFT, meta: { cluster: 'c', acl } })
+    // The peer has started once more, and has died before it had read its rules.
+    await run(dataDir, { ...LEFT, meta: { acl: '0' } })
+    const membership = { members: () => [], get: () => undefined, local: () => LEFT }
+    const found = unconfirmedMembers(
+      { membership, peerNames: await run(dataDir) },
+      new FakeConsensus().status(),
+    )
+    t.strictSame(
+      found.map(({ name }) => name),
+      names,
+      acl,
+    )
+  }
 })
 
 t.test('a host that is set up again has the name, but a removal means its old self', async (t) => {

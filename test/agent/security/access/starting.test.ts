@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { join } from 'node:path'
 import t from 'tap'
+import { noLeader } from '../../../../consensus/errors.ts'
 import { TestCluster } from '../../../consensus/cluster.ts'
 import { until } from '../../../until.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
@@ -101,3 +102,28 @@ t.test('a node that restarts without state or leader decides as before', async (
   t.equal(await status(), 'behind')
   t.equal((await openServer(t, {}, { dataDir })).access.status, 'off', 'a leader mends a damaged copy')
 })
+
+t.test(
+  'a node that was cut off closes when gossip tells of rules, before the log has brought them',
+  async (t) => {
+    const client = new FakeConsensus()
+    const { access, anonymous, membership } = await openServer(t, { consensus: client })
+    const hear = (acl: string) =>
+      membership.set('n2', { meta: { acl, cluster: `${client.status().clusterId}` } })
+    await until(() => access.isConfirmed)
+    hear('99')
+    t.equal(access.status, 'off', 'a node that has followed all the time is about to read the switch')
+
+    hear('0')
+    client.loseLeader()
+    const read = client.read.bind(client)
+    // A leader is back, but its log is long.
+    client.read = (consistency, options) =>
+      consistency === 'stale' ? read(consistency, options) : Promise.reject(noLeader())
+    client.leader = 'peer-1'
+    t.equal((await anonymous('GET /v1/catalog/services')).statusCode, 200, 'an open cluster stays open')
+    hear('99')
+    t.equal((await anonymous('GET /v1/catalog/services')).statusCode, 500)
+    t.notOk(access.forPurpose('dns').maySome('service:read'))
+  },
+)
