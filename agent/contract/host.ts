@@ -69,6 +69,8 @@ export interface Host<Options = unknown> {
   /** Where the agents of the cluster listen. What carries the traffic of visitors must never connect there. */
   agentListeners(): readonly AgentListener[]
   readonly peerNames: PeerNames
+  /** Says who dials this host, if it may be a reinstalled one that has created a second cluster; else null. */
+  formerClusterCalls(): string | null
   readonly reports: NodeReports
   readonly catalog: GossipCatalog
   readonly health: CheckRunner

@@ -56,6 +56,8 @@ export interface OfferContext {
 export interface SetupOffer {
   /** The name of the switch that is proposed. */
   readonly flag: string
+  /** For a flag that is no switch. It is judged last, together with the included switches. */
+  readonly value?: string
   /** What the switch does to this host, in a few words. */
   readonly effect: string
   /** The name of another proposed switch, without which this one is left out. */

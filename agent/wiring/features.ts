@@ -1,5 +1,6 @@
 import { FEATURE_CLAIM_PREFIX, FEATURE_PREFIX } from '../../consensus/client.ts'
 import { systemClock } from '../../runtime/clock.ts'
+import { formerClusterCalls } from '../cluster/joining/former-cluster.ts'
 import { followListeners } from '../cluster/listeners.ts'
 import { optionsOf } from '../config/feature-settings.ts'
 import type { Feature } from '../contract/feature.ts'
@@ -28,6 +29,7 @@ export async function setUpFeatures(features: readonly Feature[], core: Core): P
     config: () => settings.running,
     onConfig: (listener) => settings.onChange(listener),
     agentListeners: followListeners(settings.running, membership),
+    formerClusterCalls: () => formerClusterCalls(core),
     objectToSettings: (check) => settings.addCheck(check),
     access: core.access,
     isAccessOff: () => core.access.status === 'off',

@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { formerClusterCalls } from '../cluster/joining/former-cluster.ts'
 import { JoinServer, type JoinServerCollaborators } from '../cluster/joining/member/join-server.ts'
 import { NEWCOMER, OPERATOR, pendingIdentityFile } from '../cluster/joining/messages.ts'
 import { clusterTag } from '../cluster/joining/token.ts'
@@ -12,7 +13,10 @@ export function openJoinServer(
   collaborators: JoinServerCollaborators & Pick<DiscoveryParts, 'mesh'>,
 ): () => void {
   const { mesh, client, log } = collaborators
-  const server = new JoinServer({ node: config.node.name, clusterName: config.cluster.name }, collaborators)
+  const server = new JoinServer(
+    { node: config.node.name, clusterName: config.cluster.name },
+    { ...collaborators, formerCluster: () => formerClusterCalls(collaborators) },
+  )
   mesh.guests.set(OPERATOR, (visit) => server.operator(visit))
   mesh.guests.set(NEWCOMER, (visit) => server.newcomer(visit))
   // From now on this identity may vote. A later `join` on a host that has lost its log must not take it up again.

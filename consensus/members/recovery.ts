@@ -3,7 +3,13 @@ import { ConsensusError } from '../errors.ts'
 import { allNodes, changeConfiguration, decodeChange, initialConfiguration } from '../raft/configuration.ts'
 import type { Configuration, HardState, SnapshotMeta } from '../raft/types.ts'
 import { decodeLogRecord } from '../state/codec.ts'
-import { CATALOG_PREFIX, clusterKeyOf, isLeftOutOfBackup, ROUTES_PREFIX } from '../state/keys.ts'
+import {
+  CATALOG_PREFIX,
+  clusterKeyOf,
+  FEATURE_PREFIX,
+  isLeftOutOfBackup,
+  ROUTES_PREFIX,
+} from '../state/keys.ts'
 import { StateMachine } from '../state/state-machine.ts'
 import type { LogStore, StoredState, StoreIdentity } from '../storage/log-store.ts'
 import { recoveredClusterId } from './cluster-id.ts'
@@ -67,6 +73,8 @@ export interface Holdings extends StoreIdentity {
   readonly userKeys: number
   /** Whether it has more than the agents write by themselves: keys of users, tokens, settings or the records of a feature. */
   readonly isUsed: boolean
+  /** The keys of features that a snapshot would hold, without `FEATURE_PREFIX`, and their values. */
+  readonly featureRecords: ReadonlyMap<string, Uint8Array>
 }
 
 /** Opens a store and sums it up; null if it belongs to no cluster. The caller closes it. @throws if it is damaged or in use */
@@ -78,7 +86,16 @@ export async function holdings(store: LogStore): Promise<Holdings | null> {
     .kvList('')
     .filter(({ key }) => [undefined, CATALOG_PREFIX].includes(clusterKeyOf(key)))
   const isUsed = state.kvList('').some(({ key }) => !isLeftOutOfBackup(key) && !key.startsWith(ROUTES_PREFIX))
-  return { ...stored.identity, nodes: allNodes(configuration), userKeys: ofUsers.length, isUsed }
+  const featureRecords = new Map(
+    state.kvList(FEATURE_PREFIX).map(({ key, value }) => [key.slice(FEATURE_PREFIX.length), value]),
+  )
+  return {
+    ...stored.identity,
+    nodes: allNodes(configuration),
+    userKeys: ofUsers.length,
+    isUsed,
+    featureRecords,
+  }
 }
 
 /** As `examine`, with the state. */

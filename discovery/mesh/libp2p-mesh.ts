@@ -67,6 +67,7 @@ export class Libp2pMesh implements Mesh {
     this.#log.error({ err }, 'a listener of peer events failed'),
   )
   readonly #lifecycle: MeshLifecycle
+  readonly #refusals: Refusals
 
   /** Loads or creates the identity of the node. @throws MeshError `MSH_IDENTITY` or `MSH_KEY_FILE` */
   static async create(
@@ -120,6 +121,7 @@ export class Libp2pMesh implements Mesh {
       },
     )
     this.sockets = this.#side.sockets
+    this.#refusals = new Refusals(shared)
     this.#lifecycle = new MeshLifecycle(
       { ...options, ...node, limits },
       {
@@ -128,7 +130,7 @@ export class Libp2pMesh implements Mesh {
         keys: this.#keys,
         revoked: this.revoked,
         identityGuard: this.#identityGuard,
-        refusals: new Refusals(shared),
+        refusals: this.#refusals,
         guests: this.guests,
         channels: this.#channels,
         gossip: this.#gossip,
@@ -139,6 +141,11 @@ export class Libp2pMesh implements Mesh {
     this.onPeer((event) => {
       if (event.type === 'disconnected' && event.parted !== true) this.#side.meshConnectionLost(event.peer)
     })
+  }
+
+  /** The IP addresses from which agents have looked for another node or cluster at this port in the last minute. They have proved nothing. */
+  strangers(): readonly string[] {
+    return this.#refusals.strangers()
   }
 
   /**

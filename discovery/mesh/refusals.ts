@@ -6,6 +6,9 @@ import type { MeshMetrics, RefusalReason } from './metrics.ts'
 const LINE_INTERVAL_MS = 60_000
 const LINE_KEYS_MAX = 1_000
 const OUTBOUND_REMEMBERED_MAX = 256
+/** Agents dial a lost member about every twenty seconds. */
+const STRANGER_KEPT_MS = 60_000
+const STRANGERS_MAX = 16
 
 /** A refused peer, as reported to the operator. */
 interface Refusal {
@@ -39,6 +42,9 @@ export class Refusals {
   readonly #lines: LineLimiter
   readonly #outbound = new Map<string, MeshError>()
   readonly #judged = new WeakSet<object>()
+  /** When each host in `strangers` last dialled, the latest last. */
+  readonly #strangers = new Map<string, number>()
+  readonly #now: () => number
 
   constructor(collaborators: {
     readonly log: Logger
@@ -46,6 +52,7 @@ export class Refusals {
     readonly now: () => number
   }) {
     this.#log = collaborators.log
+    this.#now = collaborators.now
     this.#metrics = collaborators.metrics
     this.#lines = new LineLimiter({ intervalMs: LINE_INTERVAL_MS, keysMax: LINE_KEYS_MAX }, collaborators)
   }
@@ -71,6 +78,20 @@ export class Refusals {
     else if (error.code === 'MSH_PROTOCOL' && reason !== 'version') this.#log.info(fields, error.message)
     else this.#log.warn(fields, error.message)
     return error
+  }
+
+  /** Notes that an agent at this IP address has dialled as a member, and has looked for another node or another cluster. */
+  noteStranger(host: string): void {
+    this.#strangers.delete(host)
+    this.#strangers.set(host, this.#now())
+    const [oldest = ''] = this.#strangers.keys()
+    if (this.#strangers.size > STRANGERS_MAX) this.#strangers.delete(oldest)
+  }
+
+  /** Returns the IP addresses that were noted in the last minute. */
+  strangers(): readonly string[] {
+    const sinceMs = this.#now() - STRANGER_KEPT_MS
+    return [...this.#strangers].flatMap(([host, atMs]) => (atMs > sinceMs ? host : [])).sort()
   }
 
   /** The end of this connection is no refusal: a guest has got what it came for. */

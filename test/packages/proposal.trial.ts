@@ -56,7 +56,12 @@ t.test(
     t.notMatch(invited.err, 'warning')
     const second = await hosts.boot('n2')
     await second.must(`dpkg -i ${debOnHost()}; ufw --force enable`)
-    t.match(await second.must(/constellation join .*/.exec(invited.out)?.[0] ?? 'false'), /n2 has joined/)
+    const [line] = /sudo constellation join \S+$/m.exec(invited.out) ?? ['false']
+    t.match(
+      await second.must(`script -qec "${line}" /dev/null`, '\n'),
+      /Docker .*Traefik .*projects .*firewall +ufw lets in.*Go ahead.*n2 has joined/s,
+      'a line that a script got is pasted on a terminal',
+    )
     t.match(
       await until(() => host.must(`curl -sf -m 2 ${VISIT} ${second.address}`)),
       'nginx',
@@ -64,7 +69,7 @@ t.test(
     )
 
     t.match(await host.run('ufw delete allow 7946/tcp; constellation invite'), {
-      out: /constellation join .*cstjoin\S+$/m,
+      out: /constellation join \S+$/m,
       err: /no rule for TCP 7946.*setup --open-ports" on this host/,
     })
 
@@ -75,5 +80,18 @@ t.test(
       code: 1,
       err: /the agent at 10.0.0.2 looks for this host/,
     })
+
+    // A plain init does not wait for them, and the first deploy tells.
+    await host.must('constellation init --docker --projects')
+    await until(async () =>
+      /agents of another cluster.*10.0.0.2/.test((await host.run('constellation status')).out),
+    )
+    await host.must('mkdir /root/new; cat >/root/new/compose.yaml', 'services: { web: { image: nginx } }')
+    t.match(await host.run('script -qec "constellation deploy /root/new" /dev/null', '\n'), {
+      code: 1,
+      out: /Deploy it here.*nothing has changed/s,
+    })
+    t.match(await host.must('constellation deploy /root/new 2>&1'), /agents of another cluster/)
+    t.match(await host.run(`${line} --replace`), { code: 1, err: /with the projects new\./ })
   },
 )

@@ -37,9 +37,9 @@ t.test(
     await t.test('init proposes what it finds', (t) => offers(t, n1))
     await n1.must(SITE)
     const invited = await n1.run('constellation invite --uses 2')
-    const [, token] = /join --docker --traefik --projects --open-ports (cstjoin\S+)$/m.exec(invited.out) ?? []
-    t.ok(token, 'for a script the token stays the last word')
-    const line = `constellation join ${token} --docker --traefik`
+    t.match(invited.out, /constellation join \S+$/m, 'for a script the token is the only word after join')
+    t.match(invited.err, /add: --docker --traefik --projects --open-ports$/m)
+    const line = `${/constellation join \S+/.exec(invited.out)?.[0]} --docker --traefik`
     await t.test('a join that failed halfway is mended by repeating it', (t) => mends(t, n2, line))
     await t.test('setup on a member', (t) => member(t, n3, line.replace(/ --.*/, '')))
     // These two leave each other alone, and each waits much of its time.

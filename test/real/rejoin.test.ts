@@ -17,12 +17,13 @@ import { Host } from './invitations/host.ts'
 import { reservePorts } from './ports.ts'
 import type { RaftStatus } from './raft-peers.ts'
 
-t.setTimeout(300_000)
+t.setTimeout(400_000)
 const PATIENT = { within: 90_000 }
 const base = mkdtempSync(join(MEMORY_DIR, 'rejoin-'))
 const ports = reservePorts()
 const create = (name: string) => Host.create(base, name, ports)
 const [n1, n2, n3] = [await create('n1'), await create('n2'), await create('n3')]
+const PACKAGED_N3 = n3.read('constellation.yaml')
 const killAll = () => Promise.all([n1, n2, n3].map((host) => host.kill()))
 t.teardown(async () => {
   await killAll()
@@ -62,6 +63,40 @@ t.before(async () => {
   await until(async () => (await raft(n2)).peers.filter(({ voter }) => voter).length === 3)
 })
 
+t.test(
+  'a member that has missed `access enable` is named until it is back, and shows no newer key',
+  async (t) => {
+    const index = (await fetch(`http://${n3.http}/v1/kv/watched`)).headers.get('x-consul-index')
+    const watched = get(n3, `/v1/kv/watched?index=${index}&wait=2m`)
+    n3.agent?.signal('SIGSTOP')
+    await until(async () => /n3 .*failed/.test((await n2.client('members')).out), PATIENT)
+
+    const enabled = await n2.client('access', 'enable', '--force', '--json')
+    t.match(enabled, { code: 0, err: /have not confirmed it.*: n3/ })
+    const tokenFile = join(base, 'operator.token')
+    writeFileSync(tokenFile, JSON.parse(enabled.out).secret, { mode: 0o600 })
+    const operator = async (...args: string[]) => (await n2.client(...args, '--token-file', tokenFile)).out
+    await operator('kv', 'put', 'watched', 'newer')
+    const isNamed = async (): Promise<readonly boolean[]> => [
+      /have not confirmed it.*: n3/.test(await operator('access', 'nodes')),
+      /n3 has not confirmed that access control is on/.test(await operator('status')),
+    ]
+    t.strictSame(await isNamed(), [true, true])
+
+    n3.agent?.signal('SIGCONT')
+    const answers = new Set<string>()
+    await until(async () => {
+      const asked = ['/v1/kv/watched?raw&stale', '/v1/kv/watched?raw'].map((path) => get(n3, path))
+      for (const answer of await Promise.all(asked)) answers.add(answer)
+      return [...answers].some((answer) => answer.includes('Permission denied'))
+    }, PATIENT)
+    t.notOk(answers.has('newer'))
+    t.notMatch(await watched, btoa('newer'))
+    await until(async () => !(await isNamed()).includes(true))
+    await operator('access', 'disable')
+  },
+)
+
 t.test('the first host has lost its data: neither init nor its agent founds a second cluster', async (t) => {
   const { id } = await raft(n1)
   await n1.kill()
@@ -76,6 +111,25 @@ t.test('the first host has lost its data: neither init nor its agent founds a se
     return peers.filter((peer) => peer.voter && peer.id !== id).length === 3
   }, PATIENT)
 })
+
+t.test(
+  'a reinstalled host on which init has made a second cluster says so, and its remedy works',
+  async (t) => {
+    await n3.kill()
+    for (const name of ['data', 'cluster.key']) rmSync(join(n3.folder, name), { recursive: true })
+    writeFileSync(n3.file, PACKAGED_N3)
+    await n3.run('init', '--advertise', '127.0.0.1')
+    await n3.start()
+    t.match(await remedyOn(n3, 'former-cluster-calls:n3'), /deploy and restore nothing.*--replace/)
+    t.match((await n3.run('init')).out, /warning: .*another cluster.*from 127.0.0.1.*--replace/)
+    await n3.kill('SIGTERM')
+    await until(async () => (await n3.run('join', await n2.invite(), '--replace')).code === 0, PATIENT)
+    await n3.start()
+    t.match(await n3.client('kv', 'get', 'kept'), { out: /precious/ })
+    t.notMatch((await n3.client('status', '--json')).out, 'former-cluster-calls')
+    await until(async () => (await raft(n2)).peers.filter(({ voter }) => voter).length === 3, PATIENT)
+  },
+)
 
 t.test(
   'the first host of an earlier release has lost its data and founded a cluster: one join under a unit mends it',

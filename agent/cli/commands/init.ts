@@ -63,7 +63,7 @@ export function initCommand(io: CliIo): Command {
       if (prepared !== null) await adoptInvitation(prepared, options, io)
       else if (invites) {
         const hasFlags = io.isTerminal || Object.keys(choicesIn(options, io)).length > 0
-        await printInvitation(options, io, hasFlags ? 'after' : 'nowhere')
+        await printInvitation(options, io, hasFlags)
         if (hosts < 3) io.print('With two hosts a takeover is manual, and with three it is automatic.')
       }
       if (io.isAttended && options.access === undefined && isOpen)

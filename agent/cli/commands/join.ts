@@ -16,7 +16,7 @@ const PAUSE_MS = 2_000
 export function joinCommand(io: CliIo): Command {
   const command = newCommand(
     'join',
-    'Make this host a member of the cluster that invited it, and start its agent.',
+    'Make this host a member of the cluster that invited it, and start its agent. On a terminal and without flags such as --docker, join proposes the set-up of the inviting host and asks once.',
     [
       'constellation join invitation.txt',
       'constellation join invitation.txt --docker --traefik',
@@ -42,11 +42,18 @@ export function joinCommand(io: CliIo): Command {
       const token = await readToken(source, io)
       const { joinCluster } = await import('../../cluster/joining/host/join.ts')
       const { HostSetup } = await import('../setup/host-setup.ts')
-      const choices = choicesIn(options, io)
+      let choices = choicesIn(options, io)
+      // --wait is for scripts, and "-" has used up the input.
+      const mayAsk = Object.keys(choices).length === 0 && options.wait === undefined && source !== '-'
       await repeatWithin(options.wait ?? 0, io, async () => {
         const setup = await findSetup(options, io)
         const steps = new HostSetup({ choices }, setup, io.tables.setups)
-        await joinCluster(token, options, { ...setup, steps })
+        const propose: JoinOptions['propose'] = async (place, inviter) => {
+          const { proposeLike } = await import('../setup/joining-host.ts')
+          choices = (await proposeLike(inviter, { steps, place }, io))?.choices ?? choices
+        }
+        const isAsked = mayAsk && setup.unit !== null && io.isTerminal
+        await joinCluster(token, { ...options, ...(isAsked && { propose }) }, { ...setup, steps })
         if (steps.hasChanged && choices.projects !== undefined)
           io.print(
             'Next: "sudo constellation deploy" can now use this host for copies, a standby or backups.',

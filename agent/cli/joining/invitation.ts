@@ -1,9 +1,7 @@
 import { counted } from '../../../runtime/words.ts'
 import type { InstallationPaths } from '../../cluster/joining/host/installation.ts'
-import type { Setup } from '../../cluster/joining/host/setup.ts'
 import type { OperatorRequest, OperatorResults } from '../../cluster/joining/messages.ts'
 import type { JoinToken } from '../../cluster/joining/token.ts'
-import type { SetupChoices } from '../../contract/setup.ts'
 import { CliError } from '../errors.ts'
 import type { CliIo } from '../io.ts'
 import { OPEN_PORTS } from '../setup/firewall/firewall.ts'
@@ -27,16 +25,24 @@ export async function order<Given extends OperatorRequest>(
 
 /**
  * Makes an invitation and prints the line for the other hosts.
- * @param place where the line has the set-up flags of this host. Scripts of earlier releases take the last word of `invite` for the token.
+ * @param hasFlags whether the line gets the set-up flags of this host. Scripts take its last word or the word after `join` for the token,
+ * so they get none. The invitation carries the flags too, and `join` proposes them if a person pastes such a line.
  * @throws ConfigError, JoinError
  */
 export async function printInvitation(
   options: InstallationPaths & TermOptions & { readonly json?: boolean; readonly openPorts?: boolean },
   io: CliIo,
-  place: 'before' | 'after' | 'nowhere' = io.isTerminal ? 'after' : 'before',
+  hasFlags = io.isTerminal,
 ): Promise<void> {
   const { uses, ttl, name = null } = options
-  const made = await order({ order: 'invite', uses, ttlMs: Math.round(ttl), name }, options, io)
+  const { presentChoices } = await import('../setup/present.ts')
+  const setup = await findSetup(options, io)
+  const present = await presentChoices(setup, io.tables.setups)
+  const made = await order(
+    { order: 'invite', uses, ttlMs: Math.round(ttl), name, choices: present },
+    options,
+    io,
+  )
   const { parseToken } = await import('../../cluster/joining/token.ts')
   const { isLoopback, parseHostPort } = await import('../../config/host-port.ts')
   if (parseToken(made.token).addresses.every((address) => isLoopback(parseHostPort(address).host))) {
@@ -44,33 +50,19 @@ export async function printInvitation(
       'warning: only this machine reaches the agent; "constellation init --advertise IP" opens it to other hosts',
     )
   }
-  const { presentChoices } = await import('../setup/present.ts')
-  const setup = await findSetup(options, io)
-  const present = await presentChoices(setup, io.tables.setups)
-  // The new host may have a firewall although this one has none. After `init` in a script, no firewall changes unasked.
+  // The new host may have a firewall although this one has none. A script changes no firewall unless it has asked for that.
   const forPeople = flagWords({ ...present, [OPEN_PORTS]: true })
   const forScripts = options.openPorts === true ? forPeople : flagWords(present)
   if (options.json === true) return io.writeJson({ ...made, flags: forScripts }, 2)
   const flags = io.isTerminal ? forPeople : forScripts
-  const words =
-    place === 'before' && (await isSetUp(setup, present))
-      ? [...forPeople, made.token]
-      : [made.token, ...(place === 'after' ? flags : [])]
   io.print([
     `Run this on ${uses === 1 ? 'the new host' : 'each other host'}:`,
     '',
-    `  sudo constellation join ${words.join(' ')}`,
+    `  sudo constellation join ${[made.token, ...(hasFlags ? flags : [])].join(' ')}`,
     '',
     `It admits ${name ?? (uses === 1 ? 'one host' : `up to ${uses} hosts`)} until ${timeText(made.expires)}. Keep it secret; "constellation invite revoke ${made.id}" ends it sooner.`,
   ])
-  if (words.length === 1 && setup.unit !== null)
-    io.note(`To set up a host like this one, add: ${forPeople.join(' ')}`)
-}
-
-/** Tells whether this host has more than a bare agent, so that a new host like it needs flags. */
-async function isSetUp({ unit }: Setup, present: SetupChoices): Promise<boolean> {
-  const { activeFirewalls } = await import('../setup/firewall/open-ports.ts')
-  return unit !== null && Object.keys(present).length + (await activeFirewalls()).length > 0
+  if (!hasFlags && setup.unit !== null) io.note(`To set up a host like this one, add: ${forPeople.join(' ')}`)
 }
 
 /** Warns if the firewall of this host keeps an invited host out. It opens nothing, because a rule that it cannot read may be meant. */

@@ -47,7 +47,9 @@ export async function setUpFirstHost(options: FirstHostOptions, setup: Setup, io
       return setup.say('warning: without the systemd unit of the package, --yes sets up only the agent.')
     // A bare `init` proposes again on an existing cluster, so that repeating it completes a run that has failed halfway.
     if (!isFounding && !options.yes && !options.isBare) return
-    const proposal = await steps.propose(isFounding, { listen, advertise }, unwanted)
+    const proposal = await steps.propose(isFounding, { listen, advertise }, (offers) =>
+      offers.filter(({ flag }) => !unwanted.includes(flag)),
+    )
     setup.say(...proposalLines(proposal, allFlags(io), { address: formatHostPort(advertise), others }))
     if (dialogue !== null && !options.yes) await confirm(proposal, dialogue)
     steps.accept(proposal)

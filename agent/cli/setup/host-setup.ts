@@ -20,6 +20,7 @@ import type {
   SettingValues,
   SetupChoices,
   SetupHost,
+  SetupOffer,
   SetupPlan,
 } from '../../contract/setup.ts'
 import { SERVICE_SOCKET } from '../../process/service-socket.ts'
@@ -93,11 +94,11 @@ export class HostSetup implements SetupHooks {
     return isFounding && choices[flag] === undefined
   }
 
-  /** Looks at what this host can have besides the given flags, and changes nothing. `unwanted` names switches not to propose. */
+  /** Looks at what this host can have besides the given flags, and changes nothing. `select` makes the list from the offers of the features. */
   async propose(
     isFounding: boolean,
     { listen, advertise }: MeshPlace,
-    unwanted: readonly string[],
+    select: (offers: readonly SetupOffer[]) => readonly SetupOffer[],
   ): Promise<Proposal> {
     const { config } = this.#setup.installation
     const host = this.#host(config, config, isFounding)
@@ -107,7 +108,7 @@ export class HostSetup implements SetupHooks {
     const all = await Promise.all(
       this.#features.map(async ({ load }) => (await load()).offer?.(host, context)),
     )
-    const offers = all.flatMap((offer) => (offer && !unwanted.includes(offer.flag) ? offer : []))
+    const offers = select(all.flatMap((offer) => offer ?? []))
     const proposal = await proposalOf(offers, this.#wishes.choices, (one) => this.#plan(one, isFounding))
     const ports = [...meshPorts(listen), ...(await this.#plan(proposal.choices, isFounding)).ports]
     const included = proposal.included.map((offer) =>

@@ -1,4 +1,4 @@
-/* What `init` proposes for a host, and its one question. */
+/* What `init` or `join` proposes for a host, and its one question. */
 import { listed } from '../../../runtime/words.ts'
 import { JoinError, refusal } from '../../cluster/joining/errors.ts'
 import type { OwnAddress } from '../../cluster/joining/host/address.ts'
@@ -28,18 +28,21 @@ export async function proposalOf(
   check: (choices: SetupChoices) => Promise<unknown>,
 ): Promise<Proposal> {
   const obstacles = new Map<string, string>()
-  const independentFirst = offers.toSorted((a, b) => Number('needs' in a) - Number('needs' in b))
-  for (const { flag, needs, obstacle } of independentFirst.filter(({ flag }) => !(flag in given))) {
+  const rank = (offer: SetupOffer): number => ('value' in offer ? 2 : Number('needs' in offer))
+  const independentFirst = offers.toSorted((a, b) => rank(a) - rank(b))
+  for (const { flag, value, needs, obstacle } of independentFirst.filter(({ flag }) => !(flag in given))) {
+    const switches = offers.filter((each) => !('value' in each || obstacles.has(each.flag)))
+    const tried = value === undefined ? { [flag]: true as const } : { ...choicesOf(switches), [flag]: value }
     const found =
       needs !== undefined && obstacles.has(needs)
         ? `needs --${needs}`
-        : (obstacle ?? (await check({ [flag]: true }).then(() => null, refusalText)))
+        : (obstacle ?? (await check(tried).then(() => null, refusalText)))
     if (found !== null) obstacles.set(flag, found)
   }
   const judged = offers.map((offer) => ({ ...offer, obstacle: obstacles.get(offer.flag) ?? null }))
   const included = judged.filter(({ obstacle }) => obstacle === null)
   const leftOut = judged.filter(({ obstacle }) => obstacle !== null)
-  return { choices: { ...switchesOf(included), ...given }, included, leftOut }
+  return { choices: { ...choicesOf(included), ...given }, included, leftOut }
 }
 
 /** Returns the proposal as text. `address` is where other hosts will reach this one, and `others` are the alternatives. */
@@ -68,22 +71,27 @@ export function proposalLines(
 export function laterCommand({ leftOut, choices }: Proposal): string | null {
   if (leftOut.length === 0) return null
   // What is added later may need more ports than the firewall has opened now.
-  const later = { ...switchesOf(leftOut), ...(OPEN_PORTS in choices && { [OPEN_PORTS]: true as const }) }
+  const later = { ...choicesOf(leftOut), ...(OPEN_PORTS in choices && { [OPEN_PORTS]: true as const }) }
   return `sudo constellation setup ${flagWords(later).join(' ')}`
 }
 
-/** Asks whether to go ahead. An empty line accepts. @throws JoinError if the operator declines, or the input ends */
-export async function confirm({ choices }: Proposal, dialogue: Dialogue): Promise<void> {
-  let typed = await dialogue.ask(['Go ahead? [Y/n]'])
+/** Asks until the answer is yes or no. An empty line is yes, and the end of the input is no. */
+export async function isAccepted(question: string, dialogue: Dialogue): Promise<boolean> {
+  let typed = await dialogue.ask([question])
   while (typed !== null && !/^(y|yes|n|no|)$/i.test(typed)) typed = await dialogue.ask(['Type y or n.'])
-  if (typed !== null && !/^n/i.test(typed)) return
+  return typed !== null && !/^n/i.test(typed)
+}
+
+/** Asks whether `init` may go ahead. @throws JoinError if the operator declines, or the input ends */
+export async function confirm({ choices }: Proposal, dialogue: Dialogue): Promise<void> {
+  if (await isAccepted('Go ahead? [Y/n]', dialogue)) return
   throw refusal(
     `nothing was changed. To set up less, give init only some of these flags: ${flagWords(choices).join(' ')}`,
   )
 }
 
-function switchesOf(offers: readonly SetupOffer[]): SetupChoices {
-  return Object.fromEntries(offers.map(({ flag }) => [flag, true]))
+function choicesOf(offers: readonly SetupOffer[]): SetupChoices {
+  return Object.fromEntries(offers.map(({ flag, value }) => [flag, value ?? true]))
 }
 
 function refusalText(error: unknown): string {

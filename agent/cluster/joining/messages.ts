@@ -1,5 +1,6 @@
 import type { RingJson } from '../../../discovery/keyring/ring-codec.ts'
 import type { MeshProbeResult } from '../../../discovery/mesh/guests/probe.ts'
+import type { SetupChoices } from '../../contract/setup.ts'
 import type { SeenRecord } from '../settings/record.ts'
 
 /** The purpose of a guest that proves the secret of an invitation. */
@@ -24,6 +25,8 @@ export interface Terms {
   readonly ttlMs: number
   /** The name that the newcomer gets; null if it chooses. */
   readonly name: string | null
+  /** The set-up flags of the inviting host, which `join` proposes to a person. Earlier releases leave them out. */
+  readonly choices?: SetupChoices
 }
 
 /** One host that has redeemed an invitation. */
@@ -35,7 +38,7 @@ export interface Use {
 }
 
 /** An invitation as operators see it. It holds no secret. */
-export interface Invitation extends Omit<Terms, 'ttlMs'> {
+export interface Invitation extends Pick<Terms, 'uses' | 'name'> {
   readonly id: string
   readonly state: 'open' | 'used' | 'revoked'
   /** Name of the node that made it. */
@@ -52,6 +55,8 @@ export interface JoinStatus {
   /** It has a place in a cluster and knows the leader. */
   readonly isMember: boolean
   readonly hosts: number
+  /** Says who dials it, if it may be the second cluster of a reinstalled host. */
+  readonly formerCluster?: string
 }
 
 /** What an operator asks of the agent of this host. */
@@ -102,6 +107,8 @@ export interface Reply {
   readonly clusterId?: string | null
   /** Whether the member is behind NAT itself. Releases that admit no host behind NAT leave it out. */
   readonly behindNat?: boolean
+  /** As in the `Terms` of the invitation. */
+  readonly choices?: SetupChoices
   readonly dialBack?: MeshProbeResult
   /** Set once the use is counted. */
   readonly welcome?: Welcome

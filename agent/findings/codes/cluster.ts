@@ -1,3 +1,4 @@
+import { FORMER_CLUSTER_REMEDY } from '../../cluster/joining/former-cluster.ts'
 import { CUT_OFF } from './network.ts'
 
 const OUTSIDE = [...CUT_OFF, 'nobody-listens', 'join-unreachable'] as const
@@ -45,6 +46,15 @@ export const CLUSTER_CODES = {
     meaning:
       'A node founded a cluster before it met the others. The two clusters gossip, but share no keys or leases.',
     remedy: REJOIN,
+  },
+  'former-cluster-calls': {
+    check: 'members',
+    severity: 'warn',
+    endangersProjects: true,
+    dependsOn: ['wrong-key', 'wrong-cluster'],
+    meaning:
+      'A host is a cluster of its own, and agents of another cluster keep dialling it. Probably it was one of them, was reinstalled, and then ran `init` instead of `join`.',
+    remedy: FORMER_CLUSTER_REMEDY,
   },
   superseded: {
     check: 'members',

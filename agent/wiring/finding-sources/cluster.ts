@@ -1,9 +1,10 @@
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
+import { formerClusterCalls } from '../../cluster/joining/former-cluster.ts'
 import type { ForeignCluster } from '../../cluster/lease-eligibility/foreign-cluster.ts'
 import { parseHostPort } from '../../config/host-port.ts'
-import { ok, skipped } from '../../findings/finding.ts'
+import { finding, ok, skipped } from '../../findings/finding.ts'
 import { readAddresses } from '../../findings/probes/addresses.ts'
 import { Dials } from '../../findings/probes/dials.ts'
 import type { AgentReadiness } from '../../findings/readiness.ts'
@@ -46,6 +47,12 @@ export function clusterSources(parts: ClusterParts): readonly FindingSource[] {
       onChange: (listener) => client.onStatus(listener),
     },
     { isShared: true, find: () => foreign.strays.map(strayFinding) },
+    {
+      find: () => {
+        const seen = formerClusterCalls(parts)
+        return seen === null ? [] : [finding('former-cluster-calls', { node, seen })]
+      },
+    },
     {
       find: () => etcdFindings(node, client.status().etcd),
       summaries: () => etcdSummaries(client.status().etcd),

@@ -149,13 +149,14 @@ export class MembershipProof implements ConnectionEncrypter {
     joinWrites(connection)
     allowBytes(connection, HANDSHAKE_BYTES_MAX)
     const signal = options?.signal ?? AbortSignal.timeout(this.#options.timeoutMs)
-    await this.#turns.next(hostOf((connection as MultiaddrConnection).remoteAddr), connection, signal)
-    return await this.#prove(
-      connection,
-      await this.#noise.secureInbound(connection, options),
-      options,
-      'responder',
-    )
+    const host = hostOf((connection as MultiaddrConnection).remoteAddr)
+    await this.#turns.next(host, connection, signal)
+    const secured = await this.#noise.secureInbound(connection, options).catch((error: unknown) => {
+      // An agent that expects another identity at this address hangs up as soon as it has seen ours.
+      if (!signal.aborted) this.#refusals.noteStranger(host)
+      throw error
+    })
+    return await this.#prove(connection, secured, options, 'responder')
   }
 
   async #prove(
@@ -186,6 +187,9 @@ export class MembershipProof implements ConnectionEncrypter {
     // Unwrapping gives back the bytes that follow the peer's last message: the first ones of the multiplexer.
     if (verdict === undefined) return { ...secured, connection: wire.unwrap() }
     const { remoteAddr } = raw as MultiaddrConnection
+    const isForeign = verdict.reason === 'wrong_key' || verdict.reason === 'wrong_cluster'
+    if (role === 'responder' && isForeign && !this.#options.isRevoked(remote))
+      this.#refusals.noteStranger(hostOf(remoteAddr))
     throw this.#refusals.refuse({
       ...verdict,
       connection: raw,

@@ -65,6 +65,8 @@ export interface Cluster {
   readonly pair?: HostPair
   /** The living voters, if the loss of one more would end the quorum. */
   readonly neededVoters?: readonly string[]
+  /** Says who dials this host, if it may be a reinstalled one that has created a second cluster. */
+  readonly formerClusterCalls?: string
   /** Whether all members know how to undo a move or a restore whose start fails. */
   readonly undoesFailedStarts?: boolean
   readonly projects: readonly Project[]

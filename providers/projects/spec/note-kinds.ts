@@ -36,6 +36,7 @@ export const NOTE_KINDS = {
   'file-server': 'once',
   'following-ends': 'always',
   'foreign-container': 'once',
+  'former-cluster': 'data',
   'found-data': 'data',
   'health-interval': 'once',
   'host-network': 'once',

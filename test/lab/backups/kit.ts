@@ -151,7 +151,7 @@ async function setUp(host: Host): Promise<void> {
 async function join(site: ProjectSite, host: Host): Promise<void> {
   await install(host)
   const line = JOIN.exec(await site.command('invite'))?.[0] ?? 'false'
-  await host.must(line.replace(/^sudo /, ''), '', LONG_MS)
+  await host.must(`${line.replace(/^sudo /, '')} --docker --traefik --projects --open-ports`, '', LONG_MS)
 }
 
 async function install(host: Host): Promise<void> {

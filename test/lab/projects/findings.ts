@@ -201,8 +201,8 @@ export const FINDINGS: readonly Scene<ProjectSite>[] = [
       await site.voters()
       const said = await site.command('setup --projects', n3)
       must(/power of root.*Restarted/s.test(said), said)
-      const { out } = await n3.run('constellation invite')
-      must(/--projects/.test(out), out)
+      const { err } = await n3.run('constellation invite')
+      must(/--projects/.test(err), err)
       await eventually('the host takes a project', () => deploy(site, 'late', { labels: {} }, '--on n3'))
     },
   },

@@ -3,6 +3,7 @@ import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { generateClusterKey, readClusterKey } from '../../../../discovery/mesh/handshake/cluster-key.ts'
 import { isLoopback } from '../../../config/host-port.ts'
 import { refusal } from '../errors.ts'
+import { FORMER_CLUSTER_REMEDY } from '../former-cluster.ts'
 import { hasFounded } from '../founded.ts'
 import {
   alternativesTo,
@@ -79,6 +80,9 @@ export async function initCluster(options: InitOptions, setup: Setup): Promise<n
   const { hosts } = await untilMember(prepared)
   say(`This host ${data.cluster === null ? 'has created' : 'is a member of'} the cluster "${cluster.name}".`)
   await steps?.finish()
+  // The members of a former cluster have had the time of the set-up to dial. Later, `status` and `deploy` say the same.
+  const { formerCluster } = (await askOwnAgent(prepared, { order: 'standing' }).catch(() => null)) ?? {}
+  if (formerCluster !== undefined) say(`warning: ${formerCluster}. ${FORMER_CLUSTER_REMEDY}`)
   return hosts
 }
 

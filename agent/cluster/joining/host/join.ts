@@ -4,6 +4,7 @@ import { supersedes } from '../../../../consensus/client.ts'
 import { formatHostPort } from '../../../../discovery/host-port.ts'
 import { parseRing } from '../../../../discovery/keyring/ring-codec.ts'
 import { IDENTITY_FILE } from '../../../../discovery/mesh/identity.ts'
+import type { SetupChoices } from '../../../contract/setup.ts'
 import { refusal } from '../errors.ts'
 import { isPrepared, type JoinToken, secretOf } from '../token.ts'
 import { type MeshPlace, namedPlace, placeAt, placeSettings, sourceTowards } from './address.ts'
@@ -27,6 +28,8 @@ export interface JoinOptions {
   readonly node?: string
   readonly replace?: boolean
   readonly discardOwn?: boolean
+  /** Runs with the set-up flags of the inviting host, once the invitation is known to be good and before anything changes. */
+  readonly propose?: (place: MeshPlace, inviter: SetupChoices) => Promise<void>
 }
 
 /** Makes this host a member of the cluster of the token. It may be repeated, also after a crash. @throws JoinError */
@@ -107,7 +110,7 @@ async function enter(
   const { dataDir, node, mesh } = installation.config
   const identity = await identityFor(dataDir, token.cluster)
   const client = new JoinClient(token, identity, { name: node.name, replace: options.replace === true })
-  const { name, clusterName, address, isOnEtcd = false } = await client.ask()
+  const { name, clusterName, address, isOnEtcd = false, choices = {} } = await client.ask()
   if (isOnEtcd && installation.config.etcd.endpoints.length === 0)
     throw refusal(
       `this cluster keeps its state in etcd: copy the section "etcd" of a member and its files to ${installation.file}, then repeat this`,
@@ -125,6 +128,10 @@ async function enter(
   })
   // A configuration that cannot be changed must not cost a use.
   await installation.edited(changesFor(token.addresses))
+  if (options.propose !== undefined) {
+    await options.propose(place, choices)
+    await setup.steps?.check(false)
+  }
   await setup.steps?.openPorts(place.listen)
   const { member, dialBack, welcome, isHidden, ...reply } = await withoutAgent(setup, () =>
     client.redeem({ ...place, behindNat: mesh.behindNat }, () =>

@@ -3,6 +3,7 @@ import { cp, lstat, mkdtemp, readFile, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pino } from 'pino'
+import { parseLike } from '../../../../consensus/records/json.ts'
 import { ServicesFile } from '../../../../discovery/catalog/services-file.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { counted } from '../../../../runtime/words.ts'
@@ -15,6 +16,7 @@ import { clusterTag } from '../token.ts'
 const COPY_PREFIX = 'constellation-log-'
 const COPY_ATTEMPTS = 3
 const NAMED_MAX = 10
+const PROJECTS_PREFIX = 'projects/projects/'
 
 /** What a data directory holds. */
 export interface OwnData {
@@ -29,6 +31,8 @@ export interface OwnData {
   readonly keys: number
   /** Whether the log has anything that a user has asked for, which includes tokens, settings and projects. */
   readonly isUsed: boolean
+  /** Names of the projects that have not been removed. */
+  readonly projects: readonly string[]
   /** Services registered through the API. Those of Docker and of files come back by themselves. */
   readonly services: number
   /** Private keys of certificates and ACME accounts. */
@@ -53,14 +57,25 @@ export async function inspect(dataDir: string): Promise<OwnData> {
       .sort(),
     keys: stored?.userKeys ?? 0,
     isUsed: stored?.isUsed ?? false,
+    projects: projectsIn(stored?.featureRecords ?? new Map()),
     services: services.filter(({ source }) => source === undefined).length,
     secrets: secrets?.size ?? 0,
   }
 }
 
+/** The core imports no feature, so it reads only the fields that every release has written. */
+function projectsIn(records: ReadonlyMap<string, Uint8Array>): readonly string[] {
+  const names = [...records].flatMap(([key, value]) => {
+    const record = key.startsWith(PROJECTS_PREFIX) ? parseLike({ name: '', wanted: '' }, value) : null
+    if (record === null || record.wanted.startsWith('removed')) return []
+    return 'partOf' in record ? String(record.partOf) : record.name
+  })
+  return [...new Set(names)]
+}
+
 /** @throws JoinError if joining another cluster would leave members or data behind */
 export function checkDispensable(
-  { others, keys, services, secrets }: OwnData,
+  { others, keys, projects, services, secrets }: OwnData,
   dataDir: string,
   discardOwn: boolean,
 ): void {
@@ -69,7 +84,11 @@ export function checkDispensable(
       `this host belongs to another cluster, with ${abridged(others, NAMED_MAX)}. If the inviting cluster was recovered from that one, --replace is enough. Else take the host out first: stop its agent, run "sudo constellation forget NODE" on one of them, and move ${dataDir} away`,
     )
   }
-  if (discardOwn || keys + services + secrets === 0) return
+  if (discardOwn || keys + projects.length + services + secrets === 0) return
+  if (projects.length > 0)
+    throw refusal(
+      `this host is a cluster of its own with the projects ${abridged(projects, NAMED_MAX)}. Their containers and data would stay here, without their secrets, updates and backups, and the other cluster may have projects of the same names. Back them up, save the rest with "constellation snapshot save FILE", then repeat this with --discard-own`,
+    )
   if (secrets > 0)
     throw refusal(
       `this host is a cluster of its own with certificates, ${counted(keys, 'key')} and ${counted(services, 'registered service')}, which would stay behind. Save them with "constellation certificates export" and "constellation kv export", then repeat this with --discard-own`,

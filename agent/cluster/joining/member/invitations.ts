@@ -12,7 +12,7 @@ const EMPTY = new Uint8Array()
 const NEW_ONE = 'run "constellation invite" on a member for a new one'
 
 /** What is signed about an invitation. It never changes. */
-interface Charter extends Pick<Invitation, 'uses' | 'name' | 'by' | 'expires'> {
+interface Charter extends Pick<Invitation, 'uses' | 'name' | 'by' | 'expires'>, Pick<Terms, 'choices'> {
   readonly timerIndex: number
   readonly slotsIndex: number
   /** The secret of a prepared token, in hex, XORed with the one that the cluster key derives for its id. */
@@ -58,7 +58,7 @@ export class Invitations {
    * @throws JoinError if there are too many
    */
   async create(
-    { uses, ttlMs, name }: Terms,
+    { uses, ttlMs, name, choices }: Terms,
     clusterKey: Uint8Array,
     prepared?: Pick<JoinToken, 'id' | 'secret'>,
   ): Promise<Invitation> {
@@ -81,6 +81,7 @@ export class Invitations {
       ...shown,
       timerIndex: timer.index,
       slotsIndex: slots.index,
+      ...(choices && { choices }),
       ...(prepared && { maskedSecret: xor(prepared.secret, secretOf(id, clusterKey)).toString('hex') }),
     }
     const key = keyOf(id, 'charter')
@@ -164,7 +165,7 @@ export class Invitations {
     const charter = this.#unseal<Charter>(view, keyOf(id, 'charter'))
     const timer = view.kvGet(keyOf(id, 'timer'))
     if (charter === null || timer === undefined) return null
-    const { timerIndex, slotsIndex, maskedSecret: _, ...shown } = charter
+    const { timerIndex, slotsIndex, maskedSecret: _, choices: __, ...shown } = charter
     // A new leader gives the timer its full time again. The date bounds that, with room for the clocks of other nodes.
     const slackMs = charter.by === this.#node ? 0 : DAY_MS
     if (this.#with.now() > Date.parse(charter.expires) + slackMs) return null

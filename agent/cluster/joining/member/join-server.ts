@@ -51,6 +51,8 @@ export interface JoinServerCollaborators extends RosterSources {
   readonly ring: RingStore
   readonly levels: Pick<ClusterLevel, 'level'>
   readonly access: Pick<AccessControl, 'status'>
+  /** As `formerClusterCalls`. */
+  readonly formerCluster?: () => string | null
   readonly log: Logger
 }
 
@@ -101,7 +103,9 @@ export class JoinServer {
     const { clusterId, role, leader, appliedIndex } = this.#with.client.status()
     const cluster = clusterId === null ? null : clusterTag(clusterId)
     const isMember = cluster !== null && role !== 'none' && leader !== null && appliedIndex > 0
-    return { cluster, isMember, hosts: roster(this.#with).filter(({ isStray }) => !isStray).length }
+    const hosts = roster(this.#with).filter(({ isStray }) => !isStray).length
+    const formerCluster = this.#with.formerCluster?.()
+    return { cluster, isMember, hosts, ...(formerCluster && { formerCluster }) }
   }
 
   async #invite(
@@ -143,7 +147,7 @@ export class JoinServer {
       seenAs: ip,
     }
     if (application.step === 'identify') return { ...introduction, name: textOf(application.name) }
-    const { invitation } = await this.#invitations.check(id, peer)
+    const { invitation, charter } = await this.#invitations.check(id, peer)
     const { level } = this.#with.levels
     // A newcomer that tells no level may run 0.2.0. If it runs 0.1.0, the mesh keeps it out.
     if ((Number(application.level) || LEVEL.features) < level)
@@ -161,6 +165,7 @@ export class JoinServer {
       name,
       behindNat: isBehindNat(this.#with.membership.local()),
       ...(isOnEtcd ? { isOnEtcd } : {}),
+      ...(charter.choices && { choices: charter.choices }),
     }
     if (address === null) return reply
     const tried: Reply = behindNat
@@ -225,10 +230,14 @@ function addressesOf(hosts: readonly RosterHost[], max: number): readonly string
 }
 
 function termsOf(message: GuestMessage): Terms {
+  const choices = Object.entries<unknown>(Object(message.choices)).filter(
+    (choice): choice is [string, string | true] => choice[1] === true || typeof choice[1] === 'string',
+  )
   return {
     uses: field('the number of uses', integer(1, USES_MAX), message.uses),
     ttlMs: field('the time to live', integer(1000, TTL_HOURS_MAX * 3_600_000), message.ttlMs),
     name: message.name === null ? null : field('the name', nodeName(), message.name),
+    ...(choices.length > 0 && { choices: Object.fromEntries(choices) }),
   }
 }
 

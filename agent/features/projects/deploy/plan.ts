@@ -252,6 +252,11 @@ function remarksOf(
         change.version.shape.data.length > 0 &&
         `with --once a container is started again after \`docker stop\`, so for a backup by another program use \`constellation projects stop ${next.partOf ?? next.name}\``,
     ),
+    ...notesOf(
+      'former-cluster',
+      cluster.formerClusterCalls !== undefined &&
+        `${cluster.formerClusterCalls}. If this host was reinstalled, that cluster may run this project with other data; \`constellation status\` says how to rejoin it`,
+    ),
     ...notesOf('was-stopped', old?.wanted === 'stopped' && 'the project is stopped, and this starts it'),
     ...notesOf(
       'following-ends',

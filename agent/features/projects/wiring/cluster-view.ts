@@ -11,6 +11,7 @@ import { Presence } from '../../../../providers/projects/schedule/presence.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
+import { neededVotersOf } from './needed-voters.ts'
 
 type ViewCollaborators = Pick<
   Host,
@@ -24,6 +25,7 @@ type ViewCollaborators = Pick<
   | 'projectHosts'
   | 'node'
   | 'peerNames'
+  | 'formerClusterCalls'
 >
 
 /**
@@ -133,20 +135,17 @@ export class ClusterView {
     const reports = new Map<string, Map<string, CopyReport>>()
     for (const report of this.#store.reports.values.values())
       reports.set(report.project, (reports.get(report.project) ?? new Map()).set(report.node, report))
-    const voters = new Set(peers.flatMap(({ id, voter }) => (voter ? id : [])))
-    const living = membership
-      .members()
-      .filter(({ id, status }) => voters.has(id) && (status === 'alive' || status === 'suspect'))
-    const hasSpareVoter = etcd !== undefined || living.length - 1 > voters.size / 2
+    const formerClusterCalls = this.#with.formerClusterCalls()
     return {
       nowMs: clock.wall(),
       nodes: this.#presence.nodes(membership.members(), factsOf, clock.now()),
       projectHosts: [...setUp],
       isSettled: this.#presence.isSettled(clock.now()),
       // With the log in etcd the quorum does not depend on the agents.
-      survivesVoterLoss: etcd !== undefined || voters.size >= 3,
+      survivesVoterLoss: etcd !== undefined || peers.filter(({ voter }) => voter).length >= 3,
       ...(other && { pair: { own: this.#with.node, other, isWaiting: pair?.standing === 'waiting' } }),
-      neededVoters: hasSpareVoter ? [] : living.map(({ name }) => name),
+      neededVoters: etcd === undefined ? neededVotersOf(peers, membership.members()) : [],
+      ...(formerClusterCalls && { formerClusterCalls }),
       undoesFailedStarts: levels.refusal(LEVEL.dataNames) === null,
       projects: [...projects.values.values()],
       secrets: secrets.values,

@@ -27,18 +27,31 @@ export async function confirmLosses(
   )
 }
 
-/** Asks a person before a deploy starts a project that somebody has stopped. A script is only told. @throws CliError `CLI_ABORTED` */
+/**
+ * Asks a person before a deploy starts a project that somebody has stopped, or one that the former cluster of this host may be running.
+ * A script is only told. @throws CliError `CLI_ABORTED`
+ */
 export async function confirmStart(
   io: CliIo,
   { project, notes }: DeployPlan,
   { yes, json }: AskingOptions,
 ): Promise<void> {
-  if (!notes.some(({ kind }) => kind === 'was-stopped')) return
-  const warning = `${project} was stopped on purpose, and this deploy starts it.`
+  const isStopped = notes.some(({ kind }) => kind === 'was-stopped')
+  const warnings = [
+    ...(isStopped ? [`${project} was stopped on purpose, and this deploy starts it.`] : []),
+    ...(notes.some(({ kind }) => kind === 'former-cluster')
+      ? [`This host seems to belong to another cluster, which may run ${project} with other data.`]
+      : []),
+  ]
+  if (warnings.length === 0) return
   using dialogue = yes || json ? null : Dialogue.on(io)
-  if (dialogue === null) return io.note(warning)
-  if (!/^y(es)?$/i.test((await dialogue.ask([warning, 'Start it? [y/N]'])) ?? ''))
-    throw new CliError('CLI_ABORTED', `nothing has changed, and ${project} stays stopped`)
+  if (dialogue === null) return io.note(warnings)
+  const question = isStopped ? 'Start it? [y/N]' : 'Deploy it here? [y/N]'
+  if (!/^y(es)?$/i.test((await dialogue.ask([...warnings, question])) ?? ''))
+    throw new CliError(
+      'CLI_ABORTED',
+      `nothing has changed${isStopped ? `, and ${project} stays stopped` : ''}`,
+    )
 }
 
 /**
