@@ -16,7 +16,7 @@ import { LOGIN, REGISTRY, Registry } from '../project-images/registry.ts'
 import { crashingCommand, type LoginSite, statusOf } from './ways-back.ts'
 
 const PASSWORD = 'sesame'
-const USER = `ann:{SHA}${hash('sha1', PASSWORD, 'base64')}`
+const NEW_PASSWORD = 'simsim'
 const WIKI_PORT = 8083
 const FEED_PORT = 8084
 
@@ -40,8 +40,11 @@ export async function followSource(t: Test, site: LoginSite, { folder }: RealEng
     return commit.slice(0, 7)
   }
   const pushOpen = () => push('open', routerOf('news'), {})
-  const pushGuarded = (page: string) =>
-    push(page, [...routerOf('news'), ...loginOf('news')], { middlewares: 'readers', unpublish: true })
+  const pushGuarded = (page: string, password = PASSWORD) =>
+    push(page, [...routerOf('news'), ...loginOf('news', password)], {
+      middlewares: 'readers',
+      unpublish: true,
+    })
   const stand = async (commit: string, news: string, wiki = news): Promise<void> => {
     for (const [name, state] of Object.entries({ news, wiki }))
       await untilProject(
@@ -88,14 +91,23 @@ export async function followSource(t: Test, site: LoginSite, { folder }: RealEng
     await areRefused(pushOpen())
     await areKept()
 
-    await stand(pushGuarded('mended'), 'current')
+    const mended = pushGuarded('mended')
+    await stand(mended, 'current')
     await answers('news.test/', PASSWORD, '200 mended')
-    for (const name of ['news', 'wiki']) await cli(`projects rollback ${name} 1 --yes`)
-    await areKept()
 
-    t.comment('the source itself goes back')
-    await cli('files rollback infra')
-    await areRefused('')
+    t.comment('a commit changes the password and crashes, and the source itself goes back')
+    const renewed = pushGuarded('mended', NEW_PASSWORD)
+    await stand(renewed, 'current')
+    await withoutFormerPassword(t, site, 'news.test/', async () => {
+      await visit('http://news.test/cgi-bin/crash', { auth: `ann:${NEW_PASSWORD}` })
+      await stand(renewed, 'failed', 'current')
+      await answers('news.test/', NEW_PASSWORD, '200 mended')
+      await cli('files rollback infra')
+      await stand(mended, 'refused', 'current')
+      await answers('news.test/', NEW_PASSWORD, '200 mended')
+    })
+
+    for (const name of ['news', 'wiki']) await cli(`projects rollback ${name} 1 --yes`)
     await areKept()
 
     t.comment('one commit removes all labels, and the next brings the route back without its login')
@@ -149,8 +161,8 @@ export async function updateImages(t: Test, site: LoginSite, engine: RealEngine)
     port: () => statusOf('host/', FEED_PORT),
   }
   t.same(await Promise.all(Object.values(visitors).map((ask) => ask())), ['200', '200', '200'])
-  const guarded = servicesOf([...routerOf('feed'), ...loginOf('feed')])
-  t.match(await deploy('feed', guarded, '--middleware subscribers --unpublish'), /^Done/m)
+  const guardedBy = (password: string) => servicesOf([...routerOf('feed'), ...loginOf('feed', password)])
+  t.match(await deploy('feed', guardedBy(PASSWORD), '--middleware subscribers --unpublish'), /^Done/m)
   const { results, visits } = await whileVisiting(visitors, async () => {
     await update('bad', 3, 'failed')
     await answers('feed.test/', PASSWORD, '200 first')
@@ -176,16 +188,42 @@ export async function updateImages(t: Test, site: LoginSite, engine: RealEngine)
   await cli('projects remove feed --yes')
 }
 
+/** Lets a visitor try the former password during `work`. */
+async function withoutFormerPassword(
+  t: Test,
+  { answers }: LoginSite,
+  url: string,
+  work: () => Promise<void>,
+): Promise<void> {
+  await answers(url, PASSWORD, '401')
+  const former = async () => (await visit(`http://${url}`, { auth: `ann:${PASSWORD}` })).slice(0, 3)
+  const { results, visits } = await whileVisiting({ former }, work)
+  t.notMatch(
+    JSON.stringify(results),
+    /200/,
+    safety(`none of ${visits} requests gets in with the former password`),
+  )
+}
+
+function userOf(password: string): string {
+  return `ann:{SHA}${hash('sha1', password, 'base64')}`
+}
+
 function routerOf(name: string): readonly string[] {
   return [`routers.${name}.rule=Host(\`${name}.test\`)`]
 }
 
-function loginOf(name: string): readonly string[] {
-  return [`routers.${name}.middlewares=${name}-login`, `middlewares.${name}-login.basicauth.users=${USER}`]
+function loginOf(name: string, password: string): readonly string[] {
+  return [
+    `routers.${name}.middlewares=${name}-login`,
+    `middlewares.${name}-login.basicauth.users=${userOf(password)}`,
+  ]
 }
 
 function setLogin({ cli, written }: LoginSite, name: string): Promise<string> {
-  return cli(`traefik middlewares set ${written(name, { [name]: { basicAuth: { users: [USER] } } })}`)
+  return cli(
+    `traefik middlewares set ${written(name, { [name]: { basicAuth: { users: [userOf(PASSWORD)] } } })}`,
+  )
 }
 
 function untilProject({ cli }: LoginSite, name: string, isThere: (detail: ProjectDetail) => unknown) {
