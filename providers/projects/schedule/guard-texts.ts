@@ -60,9 +60,9 @@ export function overriddenText(definitions: readonly GuardDefinition[]): string 
   )
   const texts = [
     stored &&
-      `the middleware ${quotedNames(stored)} stays as a later deploy has defined it, and closes its routes if that does not work`,
+      `what a later deploy has defined for ${middlewaresText(stored)} stays in force, and closes the routes if it does not work`,
     unstored &&
-      `the routes with the middleware ${quotedNames(unstored)} stay closed, because a later deploy has changed it, and the cluster lacks those files`,
+      `the routes with ${middlewaresText(unstored)} stay closed, because the cluster lacks the files with the later definition`,
   ]
   return texts.filter((text) => text !== undefined).join('; ') || null
 }
@@ -72,8 +72,9 @@ function isUnstored({ bundle, members, isBorrowed }: GuardDefinition): boolean {
   return bundle === undefined && members === undefined && !isBorrowed
 }
 
-function quotedNames(definitions: readonly GuardDefinition[]): string {
-  return abridged([...new Set(definitions.map((each) => `"${guardNameOf(each)}"`))], NAMED_MAX)
+function middlewaresText(definitions: readonly GuardDefinition[]): string {
+  const names = [...new Set(definitions.map((each) => `"${guardNameOf(each)}"`))]
+  return `the ${names.length > 1 ? 'middlewares' : 'middleware'} ${abridged(names, NAMED_MAX)}`
 }
 
 function closedText({ routes }: ProjectGuards, lacking: readonly string[]): string | null {
@@ -112,7 +113,7 @@ export function unguardedOnAbsent(project: Project, cluster: Cluster): readonly 
         ]
       : []),
     ...(changed.length > 0
-      ? [`its own Traefik may use the earlier definition of ${quotedNames(changed)}`]
+      ? [`its own Traefik may use the earlier definition of ${middlewaresText(changed)}`]
       : []),
     ...(ports.length > 0 ? [`it may publish ${abridged(ports, NAMED_MAX)}`] : []),
   ]

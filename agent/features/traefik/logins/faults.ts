@@ -18,6 +18,8 @@ type StepFaults = ReadonlyMap<MiddlewareStep, string | undefined>
 
 const UNLOADED_REMEDY =
   'Correct the options of the middleware, or give that Traefik the plugin or the file that it needs. For the managed Traefik, see `sudo docker logs constellation-traefik`, and list plugins under `experimental.plugins` in custom.yml.'
+const KEPT_DEFINITION_REMEDY =
+  'Run `sudo constellation deploy FOLDER` with a definition of that middleware that works. For that of the version that runs, deploy its files, and confirm that.'
 const AMBIGUOUS_REMEDY =
   'Give the middlewares of those projects different names, and write the one that you mean in this route. Or define the middleware in the project of this route.'
 
@@ -130,7 +132,7 @@ function routeFault(
     : `"${service}" is served without its error pages`
   const middleware = step.keptFor
     ? `${step.keptFor} keeps the middleware "${step.written}" of another version, which`
-    : `its middleware "${step.written}"`
+    : `its middleware "${step.written}"${step.isKept ? ', as a later deploy has defined it,' : ''}`
   const isWhole = from.declared.every(({ kind, name }) => kind !== 'routers' || closed.has(name))
   return {
     project: projectOfLabels(labels) ?? null,
@@ -143,6 +145,7 @@ function routeFault(
       ...(isDoubt && { severity: 'warn' as const }),
       ...(unloaded.has(step) && { remedy: UNLOADED_REMEDY }),
       ...(step.isAmbiguous && { remedy: AMBIGUOUS_REMEDY }),
+      ...(step.isKept && { remedy: KEPT_DEFINITION_REMEDY }),
       ...(step.keptFor && { remedy: keptRemedy(step, projectOfLabels(labels)) }),
       subject: `${service}:${step.written}`,
       ...explained(summary, `${middleware} ${faults.get(step)}`),

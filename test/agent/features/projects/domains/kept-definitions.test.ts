@@ -50,7 +50,10 @@ t.test('a changed password outlives every way back', async (t) => {
     await goBack(site)
     t.equal(running(site).bundle, first.bundle, `${name} brings the files back`)
     t.same([await guardsAt(site), await guardsAt(site, 'web.n1.example.com/')], [NEW, NEW])
-    t.match(outcomeOf(site), /the middleware "pw" stays as a later deploy has defined it.*deploy files with/)
+    t.match(
+      outcomeOf(site),
+      /a later deploy has defined for the middleware "pw" stays in force.*deploy files with/,
+    )
     t.match(findingsOf(site), [{ code: 'project-guard-kept' }])
   }
 })
@@ -161,7 +164,7 @@ t.test('a guard that was handed over to another project does not come back', asy
   t.same([await guardsAt(site), (await site.plan(whole('pw'))).changesNothing], [NEW, true])
   await site.rollback()
   t.same(await guardsAt(site), NEW)
-  t.match(outcomeOf(site), /"pw" stays as a later deploy has defined it/)
+  t.match(outcomeOf(site), /"pw" stays in force/)
   t.same((await site.polled(old)).ways('a.test/'), ['closed'], 'while that project is down')
   await site.confirm(LEAKED)
   t.same(await guardsAt(site), OLD)
@@ -180,7 +183,7 @@ t.test('a new guard that is broken closes the route, until a deploy says otherwi
   ]) {
     await site.deploy(broken, {}, NEWEST)
     t.same(await site.ways('a.test/'), ['closed'], broken)
-    t.match(outcomeOf(site), /"pw" stays as a later deploy has defined it, and closes its routes if/)
+    t.match(outcomeOf(site), /"pw" stays in force, and closes the routes if/)
     t.match((await site.polled()).protection.users[0]?.steps, [{ written: 'pw', isKept: true }])
     await t.rejects(site.deploy(LEAKED), /needs a confirmation: the middleware "pw" gets back the definition/)
     await site.confirm(LEAKED)
@@ -292,10 +295,7 @@ t.test('no hash is stored in clear or answered, and neither is its digest answer
   t.same([stored.split(digest).length > 2, /leaked|changed/.test(stored)], [true, false])
   const answers = [await site.root('GET /api/v1/projects'), await site.root('GET /api/v1/projects/shop')]
   const said = JSON.stringify([answers.map(({ body }) => body), await site.plan(LEAKED), findingsOf(site)])
-  t.same(
-    [/stays as a later deploy/.test(said), said.includes(digest), /ann:/.test(said)],
-    [true, false, false],
-  )
+  t.same([/stays in force/.test(said), said.includes(digest), /ann:/.test(said)], [true, false, false])
 })
 
 t.test('definitions are remembered once no member could deploy without them', async (t) => {
@@ -332,5 +332,7 @@ t.test('a rollout says that a host that is cut off keeps the earlier definition'
   const nodes = cluster.nodes.map((each) =>
     each.name === 'n2' ? { ...each, status: 'lost' as const } : each,
   )
-  t.match(unguardedOnAbsent(site.record(), { ...cluster, nodes }), [/n2 .* earlier definition of "pw"/])
+  t.match(unguardedOnAbsent(site.record(), { ...cluster, nodes }), [
+    /n2 .* earlier definition of the middleware "pw"/,
+  ])
 })
