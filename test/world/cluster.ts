@@ -2,6 +2,7 @@ import { type HttpResponse, httpRequest } from '../../runtime/http-request.ts'
 import { until } from '../until.ts'
 import type { Finished, Host } from './kernel/host.ts'
 import type { World } from './kernel/world.ts'
+import { installAccounts } from './programs/accounts.ts'
 import { installConstellation } from './programs/constellation.ts'
 import { Systemd, type Unit } from './programs/systemd.ts'
 
@@ -21,6 +22,7 @@ export class Server {
     this.host = world.addHost(name)
     this.systemd = new Systemd(this.host)
     this.agent = installConstellation(this.host, this.systemd)
+    installAccounts(this.host)
     this.host.boot()
   }
 

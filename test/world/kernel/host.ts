@@ -81,6 +81,8 @@ export class Host {
     for (const folder of MEMORY_FOLDERS) this.mount(folder, this.newFileSystem('tmpfs', 2 ** 30).root)
     const id = [8, 4, 4, 4, 12].map((digits) => this.world.hex(digits)).join('-')
     this.writeFile('/proc/sys/kernel/random/boot_id', `${id}\n`)
+    this.writeFile('/proc/uptime', '').generate = () =>
+      `${((this.nowMs() - this.bootedMs) / 1000).toFixed(2)} 0\n`
     this.writeFile('/proc/self/limits', 'Max open files 65536 65536 files\n')
     this.writeFile('/proc/self/mountinfo', '').generate = () => this.#mountTable()
     for (const start of this.atBoot) start()

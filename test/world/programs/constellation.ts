@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { runCli } from '../../../agent/run-cli.ts'
 import type { Host } from '../kernel/host.ts'
+import { userOf } from './accounts.ts'
 import type { Systemd, Unit } from './systemd.ts'
 
 const CONFIGURATION = readFileSync(new URL('../../../systemd/constellation.yaml', import.meta.url))
@@ -40,7 +41,7 @@ export function installConstellation(host: Host, systemd: Systemd): Unit {
         STATE_DIRECTORY: '/var/lib/constellation',
         RUNTIME_DIRECTORY: '/run/constellation',
       }
-      return { user: USER, env }
+      return { user: userOf(host, 'constellation'), env }
     },
   })
 }

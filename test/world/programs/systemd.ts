@@ -51,6 +51,7 @@ export class Unit {
     }
     const process = host.spawn(argv, { ...(user && { user }), env: { ...env, ...(notifies && notifying) } })
     this.process = process
+    host.writeFile(`/proc/${process.pid}/status`, `Groups:\t${user?.groups?.join(' ') ?? ''}\n`)
     for (const stream of [process.stdout, process.stderr])
       stream
         .setEncoding('utf8')
