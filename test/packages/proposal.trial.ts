@@ -92,6 +92,6 @@ t.test(
       out: /Deploy it here.*nothing has changed/s,
     })
     t.match(await host.must('constellation deploy /root/new 2>&1'), /agents of another cluster/)
-    t.match(await host.run(`${line} --replace`), { code: 1, err: /with the projects new\./ })
+    t.match(await host.run(line), { code: 1, err: /with the projects new\./ })
   },
 )

@@ -6,6 +6,7 @@ import { Installation } from '../../../../agent/cluster/joining/host/installatio
 import { identityFor, moveIn } from '../../../../agent/cluster/joining/host/move-in.ts'
 import { checkDispensable, inspect } from '../../../../agent/cluster/joining/host/own-data.ts'
 import { firstRing } from '../../../../discovery/keyring/ring.ts'
+import { type Fixture, fixturePath, writeFiles } from '../../../real/upgrade/stored/fixture.ts'
 import { TABLES } from '../../tables.ts'
 
 const SHIPPED = readFileSync(new URL('../../../../systemd/constellation.yaml', import.meta.url), 'utf8')
@@ -113,6 +114,15 @@ t.test('a host does not leave its certificates behind unasked', async (t) => {
   t.throws(() => checkDispensable(held, base, false), /with certificates.*certificates export.*--discard-own/)
   t.doesNotThrow(() => checkDispensable(held, base, true))
   t.doesNotThrow(() => checkDispensable(none, base, false))
+})
+
+t.test('a host does not leave its projects behind unasked', async (t) => {
+  const dataDir = t.testdir()
+  const { stages }: Fixture = JSON.parse(readFileSync(fixturePath('7058a409'), 'utf8'))
+  writeFiles(dataDir, stages.raft.dataDir)
+  const held = { ...(await inspect(dataDir)), others: [], keys: 0, services: 0, secrets: 0 }
+  t.throws(() => checkDispensable(held, dataDir, false), /with the projects shop\..*--discard-own/)
+  t.doesNotThrow(() => checkDispensable(held, dataDir, true))
 })
 
 t.test('private addresses come before public ones, and bridges of containers never', async (t) => {
