@@ -9,8 +9,8 @@ import { HELPER_PATHS, mountOf } from '../helpers/mounts.ts'
 import { type HelperProgram, ownProgram } from '../helpers/program.ts'
 import type { RootCommand } from '../helpers/root-command.ts'
 import { decodeError, ResticError } from './errors.ts'
+import type { BackupHelperTasks } from './helper/tasks.ts'
 import { BACKUPS_ARGUMENT } from './invocation.ts'
-import type { BackupHelperTasks } from './main.ts'
 
 /** Only SYS_ADMIN can read and write the extended attributes `trusted.*`. */
 export const CAPABILITIES = {
@@ -18,7 +18,7 @@ export const CAPABILITIES = {
   write: ['SYS_ADMIN', 'CHOWN', 'FOWNER', 'FSETID', 'MKNOD', 'SETFCAP'],
 } as const
 
-/** Runs restic and the tasks of `main.ts` in one-off helpers. All methods throw ResticError or DockerError. */
+/** Runs restic and the tasks of `helper/tasks.ts` in one-off helpers. All methods throw ResticError or DockerError. */
 export class BackupHelpers extends CommandHelpers {
   readonly #sources: string | undefined
   #program: HelperProgram | null = null
@@ -28,7 +28,7 @@ export class BackupHelpers extends CommandHelpers {
     this.#sources = options.sources
   }
 
-  /** Returns the command for a task of `main.ts`, which sees all files of the host. */
+  /** Returns the command for a task of `helper/tasks.ts`, which sees all files of the host. */
   commandFor<Task extends keyof BackupHelperTasks>(
     task: Task,
     ...args: Parameters<BackupHelperTasks[Task]>

@@ -5,8 +5,8 @@ import type { CommandHelpersCollaborators, CommandHelpersOptions } from '../../.
 import { hostProgramsProblem } from '../../../helpers/host-programs.ts'
 import { HELPER_PATHS, mountOf } from '../../../helpers/mounts.ts'
 import type { EditOrder, EditResult, FolderQuestion, FolderState } from '../../../restic/file-edits.ts'
+import type { BackupHelperTasks } from '../../../restic/helper/tasks.ts'
 import { BackupHelpers } from '../../../restic/helpers.ts'
-import type { BackupHelperTasks } from '../../../restic/main.ts'
 
 type NameTask =
   | Extract<keyof BackupHelperTasks, `${string}Names` | `${string}Trash`>

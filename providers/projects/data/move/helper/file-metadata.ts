@@ -102,21 +102,23 @@ async function examplesOf(
   propertiesOf: (entry: Entry) => readonly Property[],
 ): Promise<Example[]> {
   const examples = new Map<string, Example>()
+  const endLongTurn = turnsUntil(signal)
   for await (const entry of entries) {
     const { key, name } = entry
     for (const property of propertiesOf(entry))
       examples.getOrInsert(`${property} ${key}`, { property, key, name })
-    await endLongTurn(signal)
+    await endLongTurn()
   }
   return [...examples.values()]
 }
 
 /** Yields all entries except sockets, which no move copies. */
 async function* walk(roots: Roots, isSurvey: boolean, signal: AbortSignal): AsyncGenerator<Entry> {
+  const endLongTurn = turnsUntil(signal)
   for (const [key, root] of Object.entries(roots)) {
     const pending = ['']
     for (let name = pending.pop(); name !== undefined; name = pending.pop()) {
-      await endLongTurn(signal)
+      await endLongTurn()
       const path = root + name
       let state: Entry['state'] = null
       try {
@@ -137,13 +139,14 @@ async function* walk(roots: Roots, isSurvey: boolean, signal: AbortSignal): Asyn
   }
 }
 
-let turnEndsMs = 0
-
-/** Lets the helper send its heartbeats and notice an abort, however slow the disk is. */
-async function endLongTurn(signal: AbortSignal): Promise<void> {
-  if (performance.now() < turnEndsMs) return
-  await setImmediate(null, { signal })
-  turnEndsMs = performance.now() + TURN_MS
+/** Returns a function for each step of long work. It lets the helper send its heartbeats and notice an abort, however slow the disk is. */
+function turnsUntil(signal: AbortSignal): () => Promise<void> {
+  let turnEndsMs = 0
+  return async () => {
+    if (performance.now() < turnEndsMs) return
+    await setImmediate(null, { signal })
+    turnEndsMs = performance.now() + TURN_MS
+  }
 }
 
 function attributesOf(path: string): Attributes {

@@ -1,31 +1,5 @@
 /* The program of the helper container of a move. It loads no library, so that it starts fast. */
 
-import { readFileSync } from 'node:fs'
-import { SerialQueue } from '../../../../../runtime/serial-queue.ts'
-import { serveCalls } from '../../../../helpers/inside/server.ts'
-import { OTHER_PLACES_PATH, PLACES_PATH } from './invocation.ts'
-import { Tree } from './tree.ts'
+import { serveMove } from './serve.ts'
 
-/** The text changes when a mounted folder is renamed or deleted on the host. This container would go on seeing the old folder. */
-function mountsBelow(folder: string): string {
-  const rows = readFileSync('/proc/self/mountinfo', 'latin1').split('\n')
-  return rows.filter((row) => row.includes(` ${folder}/`)).join()
-}
-
-function requireSameMounts(folder: string): void {
-  if (mountsBelow(folder) !== mounted.get(folder)) throw new Error('a folder with data has been replaced')
-}
-
-const mounted = new Map([PLACES_PATH, OTHER_PLACES_PATH].map((folder) => [folder, mountsBelow(folder)]))
-const tree = new Tree(PLACES_PATH)
-const queue = new SerialQueue()
-
-serveCalls(({ method, args }, call) =>
-  queue.run(async () => {
-    requireSameMounts(PLACES_PATH)
-    if (method in tree) return Reflect.get(tree, method).call(tree, call, ...args)
-    requireSameMounts(OTHER_PLACES_PATH)
-    // The passes must also work where Node.js cannot call the C library.
-    return Reflect.get(await import('./file-metadata.ts'), method)(call, ...args)
-  }),
-).once('listening', () => process.stdout.write('listening\n'))
+serveMove()

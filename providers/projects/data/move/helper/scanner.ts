@@ -67,6 +67,7 @@ export class Scanner {
   readonly #limits: ScanLimits
   /** The inodes of the last scan, by their `stampOf`. */
   #inodes = new Map<string, Inode>()
+  #hasGnuTar = false
 
   constructor(folder: string, limits: ScanLimits) {
     this.#folder = folder
@@ -75,7 +76,8 @@ export class Scanner {
 
   /** Returns the entries in a fixed order, each folder before its contents. @throws Error */
   async scan(kind: ScanKind, signal: AbortSignal): Promise<ScannedEntry[]> {
-    await requireGnuTar()
+    if (!this.#hasGnuTar) await requireGnuTar()
+    this.#hasGnuTar = true
     const settledNs = BigInt(Date.now() - this.#limits.settledMs) * 1_000_000n
     const cleaned = kind === 'live' ? await this.#cleanPages(signal) : new Set()
     const found = await this.#walk(kind, signal)

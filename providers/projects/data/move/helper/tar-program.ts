@@ -30,12 +30,9 @@ const EXTRACT = [
   '--warning=no-timestamp',
 ]
 
-let isGnuTar = false
-
 /** @throws Error unless the host's tar is GNU tar, whose options and complaints the passes rely on */
 export async function requireGnuTar(): Promise<void> {
-  isGnuTar ||= (await outputOf('tar', '--version')).includes('GNU')
-  if (!isGnuTar) throw new Error('GNU tar is not installed')
+  if (!(await outputOf('tar', '--version')).includes('GNU')) throw new Error('GNU tar is not installed')
 }
 
 /** Yields an archive of exactly these entries, whose names have one character for each byte. @throws Error */

@@ -1,0 +1,43 @@
+import { encodeError } from '../errors.ts'
+import { examineNames } from './contents.ts'
+import { compareFiles, editFiles } from './edits.ts'
+import { carryExcluded } from './excluded.ts'
+import { identifyNames } from './identity.ts'
+import { findImmovablePaths, identifyFiles } from './immovable.ts'
+import { listStored } from './listing.ts'
+import { changeNames, hideNames, linkNames, planNames, showNames, unlinkNames } from './names.ts'
+import { lookAt, putInPlace } from './place-files.ts'
+import { serveStore } from './rest-server.ts'
+import { surveyParts } from './survey.ts'
+import { completeSwap, createPaths, discardSwap, planSwap } from './swaps.ts'
+import {
+  eraseInTrash,
+  forgetInTrash,
+  listTrash,
+  moveToTrash,
+  noteGroupInTrash,
+  noteInTrash,
+  takeFromTrash,
+} from './trash.ts'
+
+const TASKS = {
+  identifyNames,
+  ...{ noteInTrash, noteGroupInTrash, moveToTrash, listTrash, takeFromTrash, eraseInTrash, forgetInTrash },
+  ...{ serveStore, createPaths, planSwap, completeSwap, discardSwap },
+  ...{ planNames, changeNames, linkNames, unlinkNames, showNames, hideNames, examineNames },
+  ...{ findImmovablePaths, identifyFiles },
+  ...{ surveyParts, carryExcluded, lookAt, putInPlace, listStored, compareFiles, editFiles },
+}
+export type BackupHelperTasks = typeof TASKS
+
+/** Runs the task of this name with the arguments in JSON, prints its result or its error, and returns the exit code. */
+export async function runTask([task = '', args = '[]']: readonly string[]): Promise<number> {
+  try {
+    const result: unknown = await Reflect.get(TASKS, task)(...JSON.parse(args))
+    process.stdout.write(`${JSON.stringify(result ?? null)}\n`)
+    return 0
+  } catch (error) {
+    process.stderr.write(encodeError(error))
+    return 1
+  }
+}
