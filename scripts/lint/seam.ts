@@ -8,6 +8,7 @@ const WITHIN = new Set([
     'dgram',
     'dns',
     'dns/promises',
+    'ffi',
     'fs',
     'fs/promises',
     'http',
@@ -39,9 +40,8 @@ const WITHIN = new Set([
   ],
   ...['tty', 'url', 'util', 'v8', 'vm', 'zlib'],
 ])
-/** Code that runs as a program of its own, as root. The world has a fake for each such program. */
-const HELPERS =
-  /^providers\/(helpers\/inside|networks\/link|pools\/helper|restic\/helper|projects\/data\/move\/helper)\//
+/** Code that runs as a program of its own, as root, and needs more of the kernel than the world has. */
+const HELPERS = /^providers\/(networks\/link|pools\/helper)\//
 /** Files that the world cannot run. A scene fails if it gets to one of them. */
 const BEYOND = [
   'agent/cli/remote/login.ts',
@@ -51,6 +51,7 @@ const BEYOND = [
   'agent/telemetry/cpu-profile.ts',
   'discovery/health/probes/h2-probe.ts',
   'providers/floating-address/connections.ts',
+  'providers/restic/helper/excluded.ts',
   'runtime/file-lock.ts',
 ]
 /** Files whose state only saves work, so that processes may share it. */

@@ -5,6 +5,8 @@ import { replacePrograms } from './node/child-process.ts'
 import { replaceDatagrams } from './node/dgram.ts'
 import { replaceNames } from './node/dns.ts'
 import { watchForEscapes } from './node/escapes.ts'
+import { replaceExecutable } from './node/executable.ts'
+import { replaceForeignCalls } from './node/ffi.ts'
 import { replaceFiles } from './node/fs.ts'
 import { adaptModules } from './node/loader.ts'
 import { replaceSockets } from './node/net.ts'
@@ -12,6 +14,7 @@ import { replaceProcess } from './node/process.ts'
 import { replaceRandomness } from './node/randomness.ts'
 import { replaceTime } from './node/time.ts'
 import { replaceTls } from './node/tls.ts'
+import { replaceCompression } from './node/zlib.ts'
 
 // Texts with a local time must be the same on every machine.
 process.env.TZ = 'UTC'
@@ -24,6 +27,9 @@ replaceDatagrams()
 replaceNames()
 replaceTls()
 replacePrograms()
+replaceExecutable()
+replaceForeignCalls()
+replaceCompression()
 watchForEscapes()
 syncBuiltinESMExports()
 adaptModules()

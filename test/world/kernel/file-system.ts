@@ -31,6 +31,8 @@ export class Inode {
   accessedMs: number
   modifiedMs: number
   changedMs: number
+  /** The extended attributes, with one character for each byte. */
+  attributes: Readonly<Record<string, string>> = {}
   /** Where a link leads. */
   target = ''
   /** What runs when the file is executed. */

@@ -1,6 +1,6 @@
 import { createHook } from 'node:async_hooks'
 import crypto from 'node:crypto'
-import zlib from 'node:zlib'
+import consumers from 'node:stream/consumers'
 import { currentProcess, outside } from '../kernel/process.ts'
 import { refusals, replace } from './replace.ts'
 
@@ -14,17 +14,14 @@ const HARMLESS =
  */
 export function watchForEscapes(): void {
   // These have the same kinds of resources as their synchronous forms, but work in real threads.
-  replace(
-    zlib,
-    refusals(
-      zlib,
-      'zlib',
-      Object.keys(zlib).filter((name) => name.endsWith('Sync') || name === 'crc32'),
-    ),
-  )
   for (const name of ['generateKeyPair', 'hkdf', 'pbkdf2', 'randomFill', 'scrypt'])
     replace(crypto, { [name]: ({ host }) => host.world.refuse(`crypto.${name}`) })
   replace(SubtleCrypto.prototype, refusals(SubtleCrypto.prototype, 'crypto.subtle', []))
+  // The real one goes through a `Blob`, whose reader is native.
+  replace(consumers, {
+    buffer: async (_, stream: AsyncIterable<Buffer | string>) =>
+      Buffer.concat(await Array.fromAsync(stream, (chunk) => Buffer.from(chunk))),
+  })
   createHook({
     trackPromises: false,
     init(_id, type, _trigger, resource) {

@@ -38,7 +38,8 @@ function optionsOf(given: Given): Options {
 }
 
 function encoded(text: string, given: Given): string | Buffer {
-  return optionsOf(given).encoding === 'buffer' ? Buffer.from(text) : text
+  const { encoding } = optionsOf(given)
+  return encoding === 'buffer' ? Buffer.from(text) : encoding ? Buffer.from(text).toString(encoding) : text
 }
 
 function bytesOf(data: string | ArrayBufferView, encoding?: Options['encoding']): Uint8Array {

@@ -2,6 +2,8 @@
 export const OF_EACH_PROCESS: Readonly<Record<string, readonly string[]>> = {
   'agent/features/projects/api/operating.ts': ['comparisons'],
   'node_modules/mortice/dist/src/mortice.js': ['mutexes'],
+  'providers/restic/helper/rest-server.ts': ['sessions'],
+  'providers/restic/helper/store-session.ts': ['creations'],
   'providers/sources/releases/disk.ts': ['turn'],
   'runtime/atomic-file.ts': ['lastWrites'],
   'runtime/coarse-timers.ts': ['coarseTimers'],

@@ -83,7 +83,7 @@ export class Stats extends OfKind {
     for (const [name, ms] of Object.entries(times)) {
       Reflect.set(this, name, new Date(ms))
       Reflect.set(this, `${name}Ms`, isBig ? BigInt(Math.floor(ms)) : ms)
-      if (isBig) Reflect.set(this, `${name}Ns`, BigInt(Math.floor(ms * 1000)) * 1000n)
+      if (isBig) Reflect.set(this, `${name}Ns`, BigInt(Math.round(ms * 1000)) * 1000n)
     }
   }
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { runCli } from '../../../agent/run-cli.ts'
 import type { Host } from '../kernel/host.ts'
 import { userOf } from './accounts.ts'
+import { installHelperTools, withHelpers } from './helpers/install.ts'
 import type { Systemd, Unit } from './systemd.ts'
 
 const CONFIGURATION = readFileSync(new URL('../../../systemd/constellation.yaml', import.meta.url))
@@ -11,7 +12,8 @@ const CREDENTIALS = '/run/credentials/constellation.service'
 
 /** Installs the product as its Debian package does. The program is the real one, run from source. */
 export function installConstellation(host: Host, systemd: Systemd): Unit {
-  host.install('/usr/bin/constellation', (args, process) => runCli(args, process))
+  host.install('/usr/bin/constellation', withHelpers(runCli))
+  installHelperTools(host)
   host.writeFile(
     '/etc/passwd',
     'root:x:0:0::/root:/bin/sh\nconstellation:x:999:999::/var/lib/constellation:/usr/sbin/nologin\n',

@@ -1,0 +1,43 @@
+/* What the product's helper containers take from their host: its own executable, a shell, tar and a few small programs. */
+
+import { once } from 'node:events'
+import { GUARD_ARGUMENT } from '../../../../providers/guard/invocation.ts'
+import { runGuard } from '../../../../providers/guard/program.ts'
+import { servePools } from '../../../../providers/pools/helper/serve.ts'
+import { POOLS_ARGUMENT } from '../../../../providers/pools/invocation.ts'
+import { MOVE_ARGUMENT } from '../../../../providers/projects/data/move/helper/invocation.ts'
+import { serveMove } from '../../../../providers/projects/data/move/helper/serve.ts'
+import { runTask } from '../../../../providers/restic/helper/tasks.ts'
+import { BACKUPS_ARGUMENT } from '../../../../providers/restic/invocation.ts'
+import type { Host } from '../../kernel/host.ts'
+import type { Program } from '../../kernel/process.ts'
+import { installFileTools } from './file-tools.ts'
+import { installShell } from './shell.ts'
+import { tar } from './tar.ts'
+
+/** A server keeps its process alive. */
+const forever = (): Promise<never> => new Promise(() => {})
+
+/** By their first argument, the real programs that `agent/main.ts` runs instead of the command line. */
+const HELPERS: Readonly<Record<string, Program>> = {
+  [GUARD_ARGUMENT]: runGuard,
+  [MOVE_ARGUMENT]: () => Promise.try(serveMove).then(forever),
+  [POOLS_ARGUMENT]: ([folder = '']) => Promise.try(servePools, folder).then(forever),
+  async [BACKUPS_ARGUMENT](args, { handlers }) {
+    const code = await runTask(args)
+    if (code === 0 && args[0] === 'serveStore') await once(handlers, 'SIGINT')
+    return code
+  },
+}
+
+/** Returns the product's executable, which is this command line unless its first argument names a helper. */
+export function withHelpers(commandLine: Program): Program {
+  return (args, process) => HELPERS[args[0] ?? '']?.(args.slice(1), process) ?? commandLine(args, process)
+}
+
+/** Installs the programs of a Debian host that the helpers run. */
+export function installHelperTools(host: Host): void {
+  installShell(host)
+  installFileTools(host)
+  host.install('/usr/bin/tar', tar)
+}

@@ -1,0 +1,103 @@
+/* `/bin/sh -c`, for scripts that consist of known fragments. A change of the product's shell code therefore fails the scene. */
+
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { constants } from 'node:os'
+import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Host } from '../../kernel/host.ts'
+import type { Process } from '../../kernel/process.ts'
+
+const NOT_FOUND = 127
+
+/** One run of a script. Its variables are the `env` of its process. */
+export interface Shell {
+  readonly process: Process
+  /** What `"$@"` stands for. */
+  readonly args: readonly string[]
+  /** What `read` gets; null at the end of the input. */
+  readLine(): Promise<string | null>
+}
+
+/** A piece of shell code, and what it does. If `run` resolves with an exit code, the script ends. */
+export interface Fragment {
+  readonly code: string | RegExp
+  run(shell: Shell, groups: readonly string[]): Promise<number | undefined>
+}
+
+/** Those of `providers/helpers/root-command.ts`. */
+const SUPERVISOR: readonly Fragment[] = [
+  { code: /report_usage\(\) \{\n(?: .*\n)+\} >&2 2>\/dev\/null/, run: async () => undefined },
+  {
+    code: 'while IFS= read -r line || exit; [ -n "$line" ]; do export "$(printf %b "$line")"; done',
+    async run({ process, readLine }) {
+      for (let line = await readLine(); line !== ''; line = await readLine()) {
+        if (line === null) return 1
+        const [name = '', value = ''] = line.split(/=(.*)/s)
+        process.env[name] = value.replaceAll(/\\([n\\])/g, (_, letter) => (letter === 'n' ? '\n' : letter))
+      }
+    },
+  },
+  {
+    code: `exec 3<&0
+"$@" 3<&- & pid=$!
+{ read -r _ <&3; kill -INT $pid; sleep 1; kill -KILL -1; } 2>/dev/null &
+while sleep 1; do report_usage; done &
+wait $pid || exit`,
+    run: async (shell) => (await supervise(shell)) || undefined,
+  },
+]
+
+const FRAGMENTS = new WeakMap<Host, Fragment[]>()
+
+/** Teaches the shell of a host more fragments. */
+export function addFragments(host: Host, ...fragments: readonly Fragment[]): void {
+  FRAGMENTS.getOrInsert(host, []).push(...fragments)
+}
+
+/** Installs `/bin/sh`, where `/bin` leads to `/usr/bin`. */
+export function installShell(host: Host): void {
+  addFragments(host, ...SUPERVISOR)
+  host.files.create('/bin', 'link', 0o777, 'symlink').target = 'usr/bin'
+  host.install('/usr/bin/sh', async ([flag, script = '', , ...args], process) => {
+    if (flag !== '-c') host.world.refuse(`sh ${flag}`)
+    const lines = createInterface(process.stdin)[Symbol.asyncIterator]()
+    const shell = { process, args, readLine: async () => (await lines.next()).value ?? null }
+    for (let rest = script.trim(); rest !== ''; ) {
+      const [{ run }, [text, ...groups]] = firstFragment(host, rest)
+      const code = await run(shell, groups)
+      if (code !== undefined) return code
+      rest = rest.slice(text.length).trim()
+    }
+    return 0
+  })
+}
+
+function firstFragment(host: Host, script: string): [Fragment, RegExpExecArray] {
+  for (const fragment of FRAGMENTS.get(host) ?? []) {
+    const { code } = fragment
+    const found = new RegExp(typeof code === 'string' ? RegExp.escape(code) : code, 'y').exec(script)
+    if (found !== null) return [fragment, found]
+  }
+  return host.world.refuse(`the shell code ${script}`)
+}
+
+async function supervise({ process, args: [program = '', ...args], readLine }: Shell): Promise<number> {
+  const child = spawn(program, args, { stdio: ['ignore', 'inherit', 'inherit'] })
+  void readLine().then(() => interrupt(child))
+  // The world counts neither bytes nor processor time.
+  setInterval(() => process.stderr.write('@usage 0 0 0\n'), 1000)
+  try {
+    const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals]
+    return code ?? 128 + constants.signals[signal]
+  } catch {
+    process.stderr.write(`sh: 1: ${program}: not found\n`)
+    return NOT_FOUND
+  }
+}
+
+async function interrupt(child: ChildProcess): Promise<void> {
+  child.kill('SIGINT')
+  await sleep(1000)
+  child.kill('SIGKILL')
+}
