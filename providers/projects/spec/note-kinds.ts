@@ -93,6 +93,7 @@ export const NOTE_KINDS = {
   typography: 'once',
   'unfit-host': 'always',
   'unprotected-rule': 'always',
+  'unknown-word': 'always',
   unpolled: 'once',
   'unpublished-port': 'once',
   'unread-file': 'once',

@@ -62,27 +62,40 @@ const CHOICES: readonly Choice[] = [
   ['logging.options.mode', among('blocking non-blocking'), 'blocking or non-blocking'],
 ]
 
-/** Refuses a word that means nothing to Docker, in the services that run. A variable may have made it, so it is never quoted. */
+/** What a service does with a wrong word at these keys. It runs all the same, so files that have been deployed are not refused for it. */
+const EFFECTS: Readonly<Record<string, string>> = {
+  restart: 'the container may be restarted although you do not want that',
+  'deploy.restart_policy.condition': 'the container may be restarted although you do not want that',
+  'ports.mode': 'it is ignored',
+  'devices.permissions': 'the container may get other rights than you want',
+}
+const DROPPED_OPTION = 'it is ignored, and the volume is writable unless it has "ro"'
+
+/** Refuses or notes a word that means nothing to Docker, in the services that run. A variable may have made it, so it is never quoted. */
 export function checkChoices({ services }: LoadedProject, remarks: Remarks): void {
-  const refuse = ({ where }: Tree, what: string, advice: string): void =>
-    remarks.refuse(where, `Docker does not know this ${what}`, `write ${advice}`)
+  const report = ({ where }: Tree, what: string, advice: string, effect?: string): void => {
+    const [message, remedy] = [`Docker does not know this ${what}`, `write ${advice}`]
+    if (effect === undefined) remarks.refuse(where, message, remedy)
+    else remarks.note(where, `${message}, so ${effect}`, remedy, { kind: 'unknown-word' })
+  }
   for (const { tree } of services.values()) {
     for (const [keys, pattern, advice] of CHOICES)
       for (const value of valuesAt(tree, keys.split('.')))
-        if (!pattern.test(scalarText(value))) refuse(value, `value of "${keys}"`, advice)
+        if (!pattern.test(scalarText(value))) report(value, `value of "${keys}"`, advice, EFFECTS[keys])
     for (const volume of valuesAt(tree, ['volumes'])) {
       const [, , options, ...more] = scalarText(volume).split(':')
       // `volumes.ts` refuses an entry that cannot be read at all.
       if (options && more.length === 0 && !options.split(',').every((each) => VOLUME_OPTION.test(each)))
-        refuse(
+        report(
           volume,
           'option of a volume',
           'ro, rw, z, Z, nocopy or a propagation such as rshared after the last colon',
+          DROPPED_OPTION,
         )
     }
     const ulimits = fieldOf(tree, 'ulimits')
     for (const [name, limit] of ulimits?.kind === 'map' ? ulimits.entries : [])
-      if (!ULIMIT.test(name)) refuse(limit, 'name in "ulimits"', 'one such as nofile, nproc or memlock')
+      if (!ULIMIT.test(name)) report(limit, 'name in "ulimits"', 'one such as nofile, nproc or memlock')
   }
 }
 

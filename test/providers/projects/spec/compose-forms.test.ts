@@ -93,10 +93,16 @@ t.test('the plan refuses what Compose would reject on a host', async (t) => {
   t.same((await read(bundleOf(RIGHT))).refusals, [])
 })
 
-t.test('a word that Docker does not know is refused, and never quoted', async (t) => {
+/** With a wrong word in these lines, earlier releases have run the service. */
+const ONLY_NOTED = /restart|ports|\/a:\/a|devices/
+
+t.test('a word that Docker does not know is refused or noted, and never quoted', async (t) => {
   const refusalsOf = async (line: string, word: string): Promise<readonly string[]> => {
     const yaml = web([line.replace('@', () => '$'.concat('{WORD}'))])
-    return (await read({ ...bundleOf(yaml), variables: { WORD: word } })).refusals
+    const { refusals, notes } = await read({ ...bundleOf(yaml), variables: { WORD: word } })
+    if (!ONLY_NOTED.test(line)) return refusals
+    t.same(refusals, [], 'files that have worked are not refused')
+    return notes.filter((note) => note.includes('does not know'))
   }
   for (const [line, right, wrong] of CHOICES) {
     for (const word of right.split(' ')) t.same(await refusalsOf(line, word), [], `${line} ${word}`)
@@ -110,7 +116,7 @@ t.test('a word that Docker does not know is refused, and never quoted', async (t
   t.same(await refusalsOf('restart: "@"', ''), [], 'an empty value is the default')
   t.match((await read(bundleOf(web(['ulimits: { nofiles: 1 }'])))).refusals, [/:4: .*name in "ulimits"/])
   t.same(
-    (await read(bundleOf(web([], db('profiles: [off], restart: never'))))).refusals,
+    (await read(bundleOf(web([], db('profiles: [off], stop_signal: never'))))).refusals,
     [],
     'it does not run',
   )
