@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { sh } from '../pools/site.ts'
-import { Moves } from '../project-data/moves.ts'
 import { createSample, differences } from './sample.ts'
 import { breakMethod, type CopySite } from './site.ts'
 

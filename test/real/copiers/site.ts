@@ -2,11 +2,11 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import type { MoveHelpers } from '../../../providers/projects/data/move/helpers.ts'
 import { HelperFailure } from '../../../providers/projects/data/move/wire.ts'
+import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { BUSYBOX } from '../docker/image.ts'
 import { PoolSite, sh, shareMounts } from '../pools/site.ts'
-import { TestHost } from '../project-data/hosts.ts'
-import { Moves } from '../project-data/moves.ts'
+import { RealHost } from '../project-data/hosts.ts'
 
 /** Two engines for moves, and one for pools and restic. It needs a mount namespace of its own. */
 export class CopySite {
@@ -14,8 +14,8 @@ export class CopySite {
   /** Each host has files of its own at this path. The test sees those of n1 there, and those of n2 at `srvOfN2`. */
   readonly srv = join(this.pools.folder, 'srv')
   readonly srvOfN2 = `${this.srv}-n2`
-  readonly n1 = new TestHost('n1')
-  readonly n2 = new TestHost('n2', 'docker', [
+  readonly n1 = new RealHost('n1')
+  readonly n2 = new RealHost('n2', 'docker', [
     ...['unshare', '--mount', '--propagation=slave', 'sh', '-ec'],
     ...[`mount --bind ${this.srvOfN2} ${this.srv}; echo $$ >${this.srvOfN2}.pid; exec "$@"`, 'sh'],
   ])
@@ -53,7 +53,7 @@ export async function hideGnuTar(t: Test): Promise<void> {
 }
 
 /** Has each call of one method fail on the helper of a host. */
-export function breakMethod(host: TestHost, method: string): void {
+export function breakMethod(host: RealHost, method: string): void {
   const helpers = host.moveHelpers?.get() as MoveHelpers
   const call = helpers.call.bind(helpers)
   helpers.call = async function* (order, request, signal) {

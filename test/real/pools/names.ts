@@ -9,9 +9,8 @@ import { settle } from '../../../providers/projects/data/settle.ts'
 import { Standbys } from '../../../providers/projects/data/standby/standbys.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
+import { namingOf, trashOf } from '../../providers/projects/data/on-engines/helpers.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
-import { namingOf } from '../project-data/name-helper.ts'
-import { trashOf } from '../trash/host-trash.ts'
 import { type PoolSite, sh, signal } from './site.ts'
 
 /** Leads one project into a pool, through a restore, and out again, and looks at its data by the names of its Compose file. */

@@ -5,11 +5,12 @@ import { inventoryOf } from '../../../providers/projects/data/account/inventory.
 import { accountOf } from '../../../providers/projects/data/account/verdicts.ts'
 import { removeData } from '../../../providers/projects/data/removal.ts'
 import type { PoolHost } from '../../../providers/projects/data/standby/project-pool.ts'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import { NEVER, type TestHost } from './hosts.ts'
+import type { RealHost } from './hosts.ts'
 
-export function accountScenarios(t: Test, n1: TestHost): void {
+export function accountScenarios(t: Test, n1: RealHost): void {
   t.test('old data are listed, and deleted only while nobody uses them', async (t) => {
     const [media, oldMedia] = [n1.folder('media'), n1.folder('media.replaced-r')]
     const record = await n1.deploy(
@@ -28,7 +29,7 @@ export function accountScenarios(t: Test, n1: TestHost): void {
     const entries = accountOf({ ...evidence, record, inventories })
     t.same(
       entries.map(({ state, keptBecause }) => [state, keptBecause === null]),
-      [...Array(3).fill(['live', false]), ...Array(2).fill(['other', true])],
+      [...Array(3).fillOddly(['live', false]), ...Array(2).fillOddly(['other', true])],
     )
     const [, db = '', , folder = '', volume = ''] = entries.map(({ id }) => id)
     const host = { ...n1, pools: { list: async () => [] } } as unknown as PoolHost

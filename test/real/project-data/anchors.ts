@@ -2,15 +2,16 @@ import type { Test } from 'tap'
 import { ANCHOR_LABEL } from '../../../providers/projects/data/anchor/anchor.ts'
 import { AnchorKeeper } from '../../../providers/projects/data/anchor/keeper.ts'
 import type { Project } from '../../../providers/projects/model/project.ts'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
-import { NEVER, type TestHost } from './hosts.ts'
+import type { RealHost } from './hosts.ts'
 
 const PATIENCE = { within: 60_000 }
 
 /** What keeps Docker from deleting the volumes of projects. */
-export function anchorScenarios(t: Test, host: TestHost): void {
+export function anchorScenarios(t: Test, host: RealHost): void {
   const { storage } = host
   /** Each anchor as its state and its volumes. */
   const anchors = async (): Promise<string[]> => {

@@ -3,13 +3,14 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import { DataFolder } from '../../../providers/projects/data/data-folder.ts'
 import { roomCheckOf } from '../../../providers/projects/data/move/room.ts'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
-import { NEVER, type TestHost } from './hosts.ts'
+import type { RealHost } from './hosts.ts'
 
 const modeOf = (path: string): string => (statSync(path).mode & 0o7777).toString(8)
 
 /** Who may read `projects.data_dir`. */
-export function dataFolderScenarios(t: Test, n1: TestHost): void {
+export function dataFolderScenarios(t: Test, n1: RealHost): void {
   t.test('data_dir is created closed, and an agent without rights still sees its room', async (t) => {
     const places = await n1.open(projectOf('closed', await shapeOf({ web: ['./up:/up'] })))
     t.equal(modeOf(n1.dataDir()), '700')

@@ -2,11 +2,12 @@ import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Test } from 'tap'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
-import { NEVER, type TestHost } from './hosts.ts'
+import type { RealHost } from './hosts.ts'
 
 /** What a host finds of a project without a record. */
-export function findingScenarios(t: Test, n1: TestHost): void {
+export function findingScenarios(t: Test, n1: RealHost): void {
   t.test('plain Compose is found with its volumes and folders, also after down', async (t) => {
     const data = dirname(n1.folder('plain/data/db'))
     const labels = { 'com.docker.compose.project': 'plain' }

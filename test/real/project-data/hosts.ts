@@ -1,54 +1,15 @@
 import { execFile, execFileSync } from 'node:child_process'
-import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
 import * as fs from 'node:fs'
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
-import { pino } from 'pino'
-import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
-import { DataFolder } from '../../../providers/projects/data/data-folder.ts'
-import type { DataHost, HostTrash } from '../../../providers/projects/data/data-host.ts'
-import { surveyHost } from '../../../providers/projects/data/host-survey.ts'
-import { LocalData } from '../../../providers/projects/data/local-data.ts'
-import { DataMarks } from '../../../providers/projects/data/mark-files.ts'
-import type { DataLocations } from '../../../providers/projects/data/places.ts'
-import { Storage } from '../../../providers/projects/data/storage.ts'
-import type { HostSurvey } from '../../../providers/projects/data/survey.ts'
-import type { DataPlace, Project } from '../../../providers/projects/model/project.ts'
-import type { ProjectShape, Version } from '../../../providers/projects/model/version.ts'
-import { listing } from '../../providers/projects/data/listing.ts'
+import { fill, NEVER, TestHost } from '../../providers/projects/data/on-engines/host.ts'
 import { RealEngine } from '../docker/engine.ts'
-import { trashOf } from '../trash/host-trash.ts'
 
-export const NEVER = new AbortController().signal
-export const log = pino({ level: process.env.TEST_LOG ?? 'silent' })
-
-/** An engine, and the data of projects as an agent beside it sees them. The test itself looks at the files directly. */
-export class TestHost implements DataHost {
-  readonly node: string
-  readonly log = log
-  readonly engine: RealEngine
-  readonly dataDir = (): string => join(this.engine.folder, 'projects')
-  readonly storage: Storage
-  readonly marks: DataMarks
-  readonly data: LocalData
-  readonly trash: HostTrash
-  moveHelpers: DataHost['moveHelpers']
-
+/** A test host with a real engine. */
+export class RealHost extends TestHost<RealEngine> {
   constructor(node: string, product: RealEngine['product'] = 'docker', launcher: readonly string[] = []) {
-    this.node = node
-    this.engine = new RealEngine(product, ['--iptables=false', '--ip-forward=false'], launcher)
-    this.storage = new Storage(
-      new DockerEngine({ address: { kind: 'unix', path: this.engine.socket } }),
-      node,
-      (path, signal) => folder.prepareFor(path, signal),
-    )
-    const folder: DataFolder = new DataFolder({ path: this.dataDir, defaultPath: '/nowhere' }, this)
-    this.marks = new DataMarks(this.storage, this.dataDir)
-    this.trash = trashOf(node, this.engine)
-    this.data = new LocalData(this)
+    super(node, new RealEngine(product, ['--iptables=false', '--ip-forward=false'], launcher))
   }
 
   /** Besides `localhost/bb:1` it has `db:1` with a `VOLUME` at /db/data, and `db:2` with one at /db. */
@@ -63,96 +24,16 @@ export class TestHost implements DataHost {
     }
   }
 
-  /** Opens the data for the newest version. */
-  open(project: Project): Promise<DataLocations> {
-    return this.data.open(project, project.versions.at(-1) as Version, NEVER)
-  }
-
-  /** Opens the data, and answers the record of a project that has got healthy on them. */
-  async deploy(project: Project): Promise<Project> {
-    const homes = [{ node: this.node, places: await this.open(project) }]
-    return { ...project, homes, current: project.versions.length }
-  }
-
-  survey(name: string, shape: ProjectShape, folder: string | null = null): Promise<HostSurvey> {
-    return surveyHost(this, { name, shape, folder }, NEVER)
-  }
-
-  pathOf(place: DataPlace | undefined): string {
-    if (place === undefined) throw new Error('there is no such place')
-    return 'path' in place ? place.path : join(this.engine.folder, 'data/volumes', place.volume, '_data')
-  }
-
-  /** A new folder of the host, with a file. */
-  folder(name: string): string {
-    const path = join(this.engine.folder, 'host', name)
-    fs.mkdirSync(path, { recursive: true })
-    fs.writeFileSync(join(path, 'file'), name)
-    return path
-  }
-
   /** Runs a command of Docker, and returns what it prints. Spaces part its words. */
   async docker(line: string): Promise<string> {
     const words = ['-H', `unix://${this.engine.socket}`, ...line.split(' ')]
     return (await promisify(execFile)('docker', words)).stdout.trim()
   }
-
-  /** The names of the volumes that begin so. */
-  async volumes(start: string): Promise<string[]> {
-    const { Volumes } = await this.storage.call(NEVER, (docker) => docker.listVolumes())
-    return (Volumes ?? []).flatMap(({ Name }) => (Name.startsWith(start) ? [Name] : [])).sort()
-  }
-
-  /** Makes a container as Compose would. Answers its id. */
-  async container(
-    project: string,
-    service: string,
-    Binds: readonly string[],
-    Image = 'localhost/bb:1',
-  ): Promise<string> {
-    const { Id } = (await this.engine.ask('POST /containers/create', {
-      Image,
-      Cmd: ['/bin/sleep', '600'],
-      Labels: { 'com.docker.compose.project': project, 'com.docker.compose.service': service },
-      HostConfig: { Binds, NetworkMode: 'none', Ulimits: [{ Name: 'nofile', Soft: 1024, Hard: 1024 }] },
-    })) as { Id: string }
-    return Id
-  }
-
-  /** All that a copy must keep, by the keys of the places. */
-  contents(places: DataLocations): Record<string, string[]> {
-    return Object.fromEntries(
-      Object.entries(places).map(([key, place]) => [key, listing(Buffer.from(this.pathOf(place)))]),
-    )
-  }
 }
 
-/** Fills a folder with all kinds of files, and one of this size. */
-export function fill(folder: string, bytes = 1000): void {
-  const deep = join(folder, 'grün '.repeat(30), 'x'.repeat(200))
-  fs.mkdirSync(deep, { recursive: true })
-  fs.mkdirSync(join(folder, 'empty'), { mode: 0o700 })
-  fs.writeFileSync(join(folder, 'big'), randomBytes(bytes))
-  fs.writeFileSync(join(deep, 'line\nbreak'), '')
+/** As `fill`, and also with a pipe and a name that is no UTF-8. */
+export function fillOddly(folder: string, bytes?: number): void {
   fs.writeFileSync(Buffer.concat([Buffer.from(`${folder}/`), Buffer.from([0xff, 0xfe])]), 'no UTF-8')
-  fs.writeFileSync(join(folder, '.wh.hidden'), 'looks like a whiteout')
-  fs.linkSync(join(folder, 'big'), join(folder, 'same'))
-  fs.symlinkSync('/etc/passwd', join(folder, 'outward'))
-  fs.symlinkSync('y'.repeat(300), join(folder, 'dangling'))
   execFileSync('mkfifo', [join(folder, 'pipe')])
-  fs.chownSync(join(folder, 'big'), 3_000_000, 70)
-  fs.chmodSync(join(folder, 'big'), 0o640)
-  fs.chmodSync(join(folder, '.wh.hidden'), 0o4750)
-  fs.chownSync(folder, 999, 999)
-  fs.chmodSync(folder, 0o2770)
-}
-
-/** The two ends of a TCP connection. */
-export async function socketPair(): Promise<[Socket, Socket]> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const near = connect((server.address() as AddressInfo).port, '127.0.0.1')
-  const [far] = (await once(server, 'connection')) as [Socket]
-  server.close()
-  return [near, far]
+  fill(folder, bytes)
 }

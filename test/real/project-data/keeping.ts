@@ -1,14 +1,14 @@
 import t from 'tap'
 import { accountScenarios } from './account.ts'
 import { anchorScenarios } from './anchors.ts'
-import { TestHost } from './hosts.ts'
+import { RealHost } from './hosts.ts'
 import { nestedLinkScenarios } from './nested-links.ts'
 import { oddFileScenarios } from './odd-files.ts'
 import { releaseScenarios } from './releases.ts'
 import { witnessScenarios } from './witnesses.ts'
 
 t.setTimeout(600_000)
-const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
+const [n1, n2] = [new RealHost('n1'), new RealHost('n2')]
 t.teardown(() => Promise.all([n1.engine.close(), n2.engine.close()]))
 await n1.start()
 await n2.start()

@@ -5,23 +5,23 @@ import type { Test } from 'tap'
 import type { DataLocations } from '../../../providers/projects/data/places.ts'
 import type { DataPlace } from '../../../providers/projects/model/project.ts'
 import { sizeText } from '../../../runtime/text.ts'
+import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { unavailable } from '../docker/own-namespace.ts'
-import { fill, TestHost } from './hosts.ts'
-import { Moves } from './moves.ts'
+import { fillOddly, RealHost } from './hosts.ts'
 
 const OUTDATED = { code: 'PRJ_NO_DATA', message: /is outdated/ }
 
 /** Moves between two engines. Their hosts share all absolute paths, so only the lab moves those. */
-export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+export function movingScenarios(t: Test, n1: RealHost, n2: RealHost): void {
   /** A project with filled data on n1. */
   async function running(t: Test, name: string, volumes = ['db:/a'], bytes = 1000, image = 'localhost/bb:1') {
     const shape = await shapeOf({ db: { image, volumes } })
     const project = await n1.deploy(projectOf(name, shape))
     const places: DataLocations = project.homes[0]?.places ?? {}
-    for (const place of Object.values(places)) fill(n1.pathOf(place), bytes)
+    for (const place of Object.values(places)) fillOddly(n1.pathOf(place), bytes)
     return {
       shape,
       project,
@@ -189,7 +189,7 @@ export function movingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
 
   const skip = unavailable(['podman']) ?? false
   t.test('a move to or from Podman is refused before anything stops', { skip }, async (t) => {
-    const p1 = new TestHost('p1', 'podman')
+    const p1 = new RealHost('p1', 'podman')
     t.teardown(() => p1.engine.close())
     await p1.engine.start()
     const project = await n1.deploy(projectOf('podman', await shapeOf({ db: ['db:/a'] })))

@@ -7,14 +7,15 @@ import { PendingRestores } from '../../../providers/projects/backups/restore/pen
 import { localKeysOf, selectionOf } from '../../../providers/projects/backups/selection.ts'
 import { bringUnderNames } from '../../../providers/projects/data/release/data-names.ts'
 import type { Project } from '../../../providers/projects/model/project.ts'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
+import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import { NEVER, type TestHost } from './hosts.ts'
-import { Moves } from './moves.ts'
+import type { RealHost } from './hosts.ts'
 import { adopted, keptWords, put, settled, use, withNames, words } from './named-data.ts'
 
 /** Writes a backup with this word as a restore does, and returns the record after its switch. */
-async function restored(host: TestHost, project: Project, id: string, word: string): Promise<Project> {
+async function restored(host: RealHost, project: Project, id: string, word: string): Promise<Project> {
   const { shape } = project.versions[0]
   const items = selectionOf(shape, localKeysOf(shape, undefined), { dumps: [], excludes: [] }).items
   const restic = {
@@ -33,7 +34,7 @@ async function restored(host: TestHost, project: Project, id: string, word: stri
 }
 
 /** Scenarios of the names that the Compose file gives. */
-export function nameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+export function nameScenarios(t: Test, n1: RealHost, n2: RealHost): void {
   t.test('a move brings the data under their names, and blocks those on the former host', async (t) => {
     withNames(t, n1, n2)
     const { shape, project, places, inbox } = await adopted(n1, 'named')

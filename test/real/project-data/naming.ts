@@ -1,10 +1,10 @@
 import t from 'tap'
-import { TestHost } from './hosts.ts'
+import { RealHost } from './hosts.ts'
 import { nameScenarios } from './names.ts'
 import { staleNameScenarios } from './stale-names.ts'
 
 t.setTimeout(1_200_000)
-const [n1, n2] = [new TestHost('n1'), new TestHost('n2')]
+const [n1, n2] = [new RealHost('n1'), new RealHost('n2')]
 t.teardown(() => Promise.all([n1.engine.close(), n2.engine.close()]))
 await n1.start()
 await n2.start()

@@ -3,13 +3,13 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import { usualPlace } from '../../../providers/projects/data/places.ts'
 import { obstacleToStart, type StartQuestion } from '../../../providers/projects/data/start-obstacles.ts'
+import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import type { TestHost } from './hosts.ts'
-import { Moves } from './moves.ts'
+import type { RealHost } from './hosts.ts'
 
 /** A container that has the outer of two folders can replace the way to the inner one with a link. */
-export function nestedLinkScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+export function nestedLinkScenarios(t: Test, n1: RealHost, n2: RealHost): void {
   t.test('a link on the way to a nested folder stops a start, and a move before the stop', async (t) => {
     const shape = await shapeOf({ web: ['./data:/a'], db: ['./data/sub/deep:/b'] })
     const project = await n1.deploy(projectOf('linked', shape))

@@ -2,24 +2,24 @@ import { execFileSync } from 'node:child_process'
 import { lstatSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import { fill, type TestHost } from './hosts.ts'
-import { Moves } from './moves.ts'
+import { fillOddly, type RealHost } from './hosts.ts'
 
 const ODD = `for name in -rf ' ' '*' '...' '..a' 'a\\b' '$(id)' "it's" "$(printf 'caf\\351\\t\\033')"; do echo odd >"./$name"; done
 mkdir sub; mknod disk b 240 0; ln disk sub/disk; ln pipe sub/pipe; ln pipe "$(printf 'sub/\\351%0200d' 0)"
 ln -s ../../../../../nowhere up; ln -s loop loop; ln -s "$(printf 'caf\\351')" latin; ln -P up sub/up; touch -d 2001-01-01 sub`
 
 /** Moves of everything that a folder can hold. */
-export function oddFileScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+export function oddFileScenarios(t: Test, n1: RealHost, n2: RealHost): void {
   for (const [name, withHelpers] of Object.entries({ 'odd-live': [n1, n2], 'odd-stopped': [] }))
     t.test(`links that lead upwards, and pipes and devices with several names: ${name}`, async (t) => {
       const shape = await shapeOf({ db: ['db:/a', './up:/b'] })
       const project = await n1.deploy(projectOf(name, shape))
       const places = project.homes[0]?.places ?? {}
       for (const place of Object.values(places)) {
-        fill(n1.pathOf(place), 1e6)
+        fillOddly(n1.pathOf(place), 1e6)
         execFileSync('sh', ['-ec', ODD], { cwd: n1.pathOf(place) })
       }
       const contents = n1.contents(places)

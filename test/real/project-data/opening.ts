@@ -3,14 +3,15 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { volumeLabels } from '../../../providers/projects/data/places.ts'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import { fill, NEVER, type TestHost } from './hosts.ts'
+import { fillOddly, type RealHost } from './hosts.ts'
 
 const noData = (message: RegExp) => ({ code: 'PRJ_NO_DATA', message })
 
 /** What a host checks before a start, and what it deletes. */
-export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+export function openingScenarios(t: Test, n1: RealHost, n2: RealHost): void {
   t.test('new items are created; a recorded one that is missing is not', async (t) => {
     const shape = await shapeOf(
       {
@@ -231,7 +232,7 @@ export function openingScenarios(t: Test, n1: TestHost, n2: TestHost): void {
       projectOf('gone', shape, { homes: [{ node: 'n1', places: { 'folder:old': { path: adopted } } }] }),
     )
     const neighbour = await n1.deploy(projectOf('gone2', await shapeOf({ web: ['./a:/a'] })))
-    fill(join(n1.dataDir(), 'gone/a/b'))
+    fillOddly(join(n1.dataDir(), 'gone/a/b'))
     await n1.container('other', 'web', ['gone_busy:/b'])
     const before = await n1.volumes('gone_')
     await n1.data.remove({ ...project, wanted: 'removed' }, NEVER)

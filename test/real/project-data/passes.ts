@@ -2,25 +2,26 @@ import { execFileSync } from 'node:child_process'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
+import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import { unavailable } from '../docker/own-namespace.ts'
-import { fill, NEVER, type TestHost } from './hosts.ts'
-import { Moves } from './moves.ts'
+import { fillOddly, type RealHost } from './hosts.ts'
 
 const BYTES = 5e6
 
 /** Moves that copy while the project runs, with real helper containers. */
-export function passScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+export function passScenarios(t: Test, n1: RealHost, n2: RealHost): void {
   async function running(t: Test, name: string, withHelpers = [n1, n2]) {
     const project = await n1.deploy(
       projectOf(name, await shapeOf({ db: ['db:/a', './up:/b', './other:/c'] })),
     )
     const places = project.homes[0]?.places ?? {}
     const [volume, folder] = [n1.pathOf(places['volume:db']), join(n1.dataDir(), name, 'up')]
-    fill(volume, BYTES)
-    fill(folder)
+    fillOddly(volume, BYTES)
+    fillOddly(folder)
     const moves = await Moves.start(t, [n1, n2], project, withHelpers)
     const prepare = async () => {
       const report = await moves.step('m1', n2, 'preparing')
@@ -118,7 +119,7 @@ export function passScenarios(t: Test, n1: TestHost, n2: TestHost): void {
     const { folder, prepare, finish } = await running(t, 'replaced')
     await prepare()
     fs.renameSync(folder, `${folder}.old`)
-    fill(folder)
+    fillOddly(folder)
     await finish(true)
   })
 
@@ -135,7 +136,7 @@ export function passScenarios(t: Test, n1: TestHost, n2: TestHost): void {
   })
 }
 
-function helpersOf({ storage }: TestHost) {
+function helpersOf({ storage }: RealHost) {
   return storage.call(NEVER, (docker) =>
     docker.listContainers({ all: true, filters: { name: ['constellation-moves'] } }),
   )

@@ -6,16 +6,17 @@ import { handOver } from '../../../providers/projects/data/release/hand-over.ts'
 import { inspectRelease } from '../../../providers/projects/data/release/inspection.ts'
 import type { Project } from '../../../providers/projects/model/project.ts'
 import type { Bundle, Version } from '../../../providers/projects/model/version.ts'
+import { namingOf } from '../../providers/projects/data/on-engines/helpers.ts'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import { NEVER, type TestHost } from './hosts.ts'
-import { namingOf } from './name-helper.ts'
+import type { RealHost } from './hosts.ts'
 
 const SERVICES = { db: { image: 'db:1', volumes: ['files:/files', './data:/data'] } }
 const COMPOSE = JSON.stringify({ services: SERVICES, volumes: { files: {} } })
 
 /** What a host does to hand a project to plain Compose. */
-export function releaseScenarios(t: Test, n1: TestHost): void {
+export function releaseScenarios(t: Test, n1: RealHost): void {
   t.test(
     'a release brings data from suffixed places over the stale ones, also when it is repeated',
     async (t) => {

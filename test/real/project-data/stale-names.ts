@@ -8,14 +8,15 @@ import { planArrival } from '../../../providers/projects/data/names/arrival.ts'
 import { FolderLinks } from '../../../providers/projects/data/names/folder-links.ts'
 import { planSwaps } from '../../../providers/projects/data/names/planning.ts'
 import { supersededOn } from '../../../providers/projects/model/generation.ts'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
+import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import { NEVER, type TestHost } from './hosts.ts'
-import { Moves } from './moves.ts'
+import type { RealHost } from './hosts.ts'
 import { adopted, keptWords, put, settled, use, withNames, words } from './named-data.ts'
 
 /** Scenarios in which a name would keep stale data without a finished move. */
-export function staleNameScenarios(t: Test, n1: TestHost, n2: TestHost): void {
+export function staleNameScenarios(t: Test, n1: RealHost, n2: RealHost): void {
   t.test('disposable data on a former host leave their names once the project keeps them', async (t) => {
     withNames(t, n1)
     const services = { web: ['queue:/queue', 'cache:/cache', './spool:/spool'] }

@@ -5,9 +5,10 @@ import type { Test } from 'tap'
 import { livePlacesOf } from '../../../providers/projects/backups/save/sources.ts'
 import { partsOf } from '../../../providers/projects/data/move/parts.ts'
 import type { Project } from '../../../providers/projects/model/project.ts'
+import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
 import { projectOf, shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
-import { NEVER, type TestHost } from './hosts.ts'
+import type { RealHost } from './hosts.ts'
 
 const RECREATED = {
   code: 'PRJ_NO_DATA',
@@ -16,7 +17,7 @@ const RECREATED = {
 const MOVE = { id: 'm1', from: 'n2', to: 'n1', step: 'preparing', sinceMs: 0 } as const
 
 /** How a host tells the volume with the data from another one of the same name. */
-export function witnessScenarios(t: Test, host: TestHost): void {
+export function witnessScenarios(t: Test, host: RealHost): void {
   /** Creates a volume as plain Compose does, and lets an application write to it. */
   const create = async (project: string, key = 'db'): Promise<void> => {
     const labels = `--label com.docker.compose.project=${project} --label com.docker.compose.volume=${key}`

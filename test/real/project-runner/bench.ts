@@ -30,9 +30,9 @@ import type { DependencyFacts } from '../../../providers/projects/schedule/depen
 import { analyse } from '../../../providers/projects/spec/analyse.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { Listeners } from '../../../runtime/listeners.ts'
+import { trashOf } from '../../providers/projects/data/on-engines/helpers.ts'
 import { until } from '../../until.ts'
 import type { RealEngine } from '../docker/engine.ts'
-import { trashOf } from '../trash/host-trash.ts'
 
 export const IMAGE = 'localhost/bb:1'
 export const NEVER = new AbortController().signal

@@ -17,10 +17,10 @@ import { recoverEntry } from '../../../providers/projects/data/trash/recovery.ts
 import type { Project } from '../../../providers/projects/model/project.ts'
 import { TRASH_KEPT_MS } from '../../../providers/projects/model/trash.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
+import { trashOf } from '../../providers/projects/data/on-engines/helpers.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { PoolSite, sh, signal } from '../pools/site.ts'
-import { trashOf } from './host-trash.ts'
 
 t.setTimeout(480_000)
 const site = new PoolSite()

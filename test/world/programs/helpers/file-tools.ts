@@ -86,6 +86,12 @@ async function guessedPath(path: string): Promise<string> {
   })
 }
 
+const syncEach = forEach('error opening', async ({ files }, path) => {
+  const { fileSystem } = files.find(path, 'open')
+  await sleep(SYNC_MS)
+  fileSystem.sync()
+})
+
 /** By the name of the program and its options. */
 const FORMS: Readonly<Record<string, Form>> = {
   'cp --archive --no-target-directory': (process, [from = '', to = '']) =>
@@ -106,11 +112,14 @@ const FORMS: Readonly<Record<string, Form>> = {
     const { device } = files.find(path, 'statfs').fileSystem
     stdout.write(`${host.readFile('/etc/machine-id').slice(0, 12)}${device.toString(16).padStart(4, '0')}\n`)
   }),
-  'sync --file-system': forEach('error opening', async ({ files }, path) => {
-    const { fileSystem } = files.find(path, 'open')
+  'sync --file-system': syncEach,
+  'sync -f': syncEach,
+  async sync({ host }, paths) {
+    if (paths.length > 0) host.world.refuse(`sync ${paths}`)
     await sleep(SYNC_MS)
-    fileSystem.sync()
-  }),
+    for (const { root } of [host.disk, ...host.mounted.values()]) root.fileSystem.sync()
+    return true
+  },
 }
 
 /** Installs `cp`, `du`, `realpath`, `rm`, `stat` and `sync`. */
@@ -119,7 +128,7 @@ export function installFileTools(host: Host): void {
     host.install(`/usr/bin/${name}`, async (args, process) => {
       const line = [name, ...args].join(' ')
       const [form, run] =
-        Object.entries(FORMS).find(([each]) => line.startsWith(`${each} `)) ?? host.world.refuse(line)
+        Object.entries(FORMS).find(([each]) => `${line} `.startsWith(`${each} `)) ?? host.world.refuse(line)
       return (await run(process, args.slice(form.split(' ').length - 1))) ? 0 : 1
     })
 }

@@ -1,18 +1,20 @@
-import type { Socket } from 'node:net'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
-import { MoveHelpers } from '../../../providers/projects/data/move/helpers.ts'
-import { Mover } from '../../../providers/projects/data/move/mover.ts'
-import { MoveSource } from '../../../providers/projects/data/move/source.ts'
-import { Wire } from '../../../providers/projects/data/move/wire.ts'
-import type { ChangeOutcome, Move, Project } from '../../../providers/projects/model/project.ts'
-import type { MoveReport } from '../../../providers/projects/model/report.ts'
-import { ProjectStore } from '../../../providers/projects/model/store.ts'
-import { FRAMES } from '../../../runtime/framed-socket.ts'
-import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
-import { until } from '../../until.ts'
-import { log, socketPair, type TestHost } from './hosts.ts'
+import { DockerEngine } from '../../../../../providers/docker/engine/docker-engine.ts'
+import { MoveHelpers } from '../../../../../providers/projects/data/move/helpers.ts'
+import { Mover } from '../../../../../providers/projects/data/move/mover.ts'
+import { MoveSource } from '../../../../../providers/projects/data/move/source.ts'
+import { Wire } from '../../../../../providers/projects/data/move/wire.ts'
+import type { ChangeOutcome, Move, Project } from '../../../../../providers/projects/model/project.ts'
+import type { MoveReport } from '../../../../../providers/projects/model/report.ts'
+import { ProjectStore } from '../../../../../providers/projects/model/store.ts'
+import { FRAMES } from '../../../../../runtime/framed-socket.ts'
+import { FakeConsensus } from '../../../../agent/http/fake-consensus.ts'
+import { until } from '../../../../until.ts'
+import { log, SOURCES } from './helpers.ts'
+import type { TestHost } from './host.ts'
 
 const TIMES = { retryMs: 50, patienceMs: { preparing: 0, copying: 0 } }
 
@@ -41,7 +43,7 @@ export class Moves {
 
   /** @param withHelpers the other hosts behave as those of 0.6.0 */
   static async start(
-    t: Test,
+    t: Pick<Test, 'teardown'>,
     hosts: readonly TestHost[],
     project: Project,
     withHelpers: readonly TestHost[] = [],
@@ -50,11 +52,7 @@ export class Moves {
     for (const host of withHelpers) {
       const folder = join(host.engine.folder, 'moves')
       const helpers = new MoveHelpers(
-        {
-          node: host.node,
-          runtimeDir: folder,
-          sources: join(import.meta.dirname, '../../..'),
-        },
+        { node: host.node, runtimeDir: folder, sources: SOURCES },
         {
           engine: new DockerEngine({ address: { kind: 'unix', path: host.engine.socket } }),
           log,
@@ -132,4 +130,14 @@ export class Moves {
     await this.end(id, 'done', [{ node: to.node, places: report.places }])
     return report
   }
+}
+
+/** The two ends of a TCP connection. */
+async function socketPair(): Promise<[Socket, Socket]> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const near = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const [far] = (await once(server, 'connection')) as [Socket]
+  server.close()
+  return [near, far]
 }
