@@ -9,6 +9,7 @@ import type { PoolMoveKind } from './operation.ts'
 import type { PortClaim } from './ports/ranges.ts'
 import type { Release } from './release.ts'
 import type { ProjectGuards } from './routing.ts'
+import type { SharedItem } from './shared-item.ts'
 import type { Standby } from './standby.ts'
 import type { CanaryProgress, Strategy } from './strategy.ts'
 import type { Version } from './version.ts'
@@ -64,19 +65,6 @@ export interface Home {
   readonly brings?: Readonly<Record<string, DataPlace>>
   /** The branches from which the project has gone on to these data, the latest first (`generation.ts`). */
   readonly supersedes?: readonly string[]
-}
-
-/** A data item that another record mounted too, on one host. */
-export interface SharedItem {
-  readonly key: string
-  readonly node: string
-  /** The name of the other record, and its key for the data. */
-  readonly other: string
-  readonly otherKey: string
-  /** The data were in this record's pool, so the other has none of its own until a user changes its `Home.acceptedAt` from this value. */
-  readonly lent?: { readonly acceptedAt: string | null }
-  /** The pool has left only because that host shut down, so the scheduler moves it back once, when the host has returned. */
-  readonly returns?: true
 }
 
 /** A data item that `--standby-exclude` keeps out of the pool. Any other host mounts a folder or volume of its own in its place. */
@@ -356,6 +344,21 @@ export const PROJECT_ADDRESS =
 
 /** The form of a value of `--middleware`: `NAME` or `DOMAIN=NAME`. */
 export const MIDDLEWARE_ENTRY = /^([a-z0-9.-]{1,253}=)?[\w-]{1,100}(@[a-z]{1,20})?$/
+
+/** The field of a node's meta that says that it runs projects. Its value is the platform of the engine, such as `linux/amd64`. */
+export const RUNS_PROJECTS = 'projects'
+
+/** The field of a node's meta that says that it can mount sources. Any other host would start a container on an empty volume. */
+export const MOUNTS_SOURCES = 'mounts'
+
+/** The field of a node's meta that says that its engine has no addresses left for another network. */
+export const LACKS_ADDRESSES = 'pools-full'
+
+/** The field of a node's meta that lists the networks in which it can add addresses. It is absent without CAP_NET_ADMIN. */
+export const ADDRESS_NETWORKS = 'nets'
+
+/** The field of a node's meta that has the memory of its host, in MiB. */
+export const MEMORY_MIB = 'mem'
 
 /** The remedy for an engine that has no addresses left. */
 export const MORE_ADDRESSES =

@@ -5,8 +5,7 @@ import {
   accountPlaceText,
   placeId,
 } from '../../../../providers/projects/data/account/account.ts'
-import { RUNS_PROJECTS } from '../../../../providers/projects/model/node-meta.ts'
-import { PROJECT_NAME } from '../../../../providers/projects/model/project.ts'
+import { PROJECT_NAME, RUNS_PROJECTS } from '../../../../providers/projects/model/project.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'

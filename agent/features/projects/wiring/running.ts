@@ -4,8 +4,13 @@ import { Follower } from '../../../../consensus/records/follower.ts'
 import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
 import type { DockerSource } from '../../../../providers/docker/source.ts'
 import type { Images } from '../../../../providers/projects/images/images.ts'
-import { MEMORY_MIB, MOUNTS_SOURCES, RUNS_PROJECTS } from '../../../../providers/projects/model/node-meta.ts'
-import { LABELS, type Project } from '../../../../providers/projects/model/project.ts'
+import {
+  LABELS,
+  MEMORY_MIB,
+  MOUNTS_SOURCES,
+  type Project,
+  RUNS_PROJECTS,
+} from '../../../../providers/projects/model/project.ts'
 import { recordsOn } from '../../../../providers/projects/model/record.ts'
 import type { ProjectStore } from '../../../../providers/projects/model/store.ts'
 import type { LogKeeper } from '../../../../providers/projects/runner/collaborators.ts'

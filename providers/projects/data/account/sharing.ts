@@ -5,8 +5,9 @@
 
 import { addressOf } from '../../model/groups.ts'
 import { isPooled } from '../../model/pooled.ts'
-import type { DataPlace, Move, Project, SharedItem } from '../../model/project.ts'
+import type { DataPlace, Move, Project } from '../../model/project.ts'
 import { isRemoved, recordOn, recordsAtHomes, versionOf, without } from '../../model/record.ts'
+import type { SharedItem } from '../../model/shared-item.ts'
 import type { Version } from '../../model/version.ts'
 import { type DataLocations, holds } from '../places.ts'
 import { isOnlyRead, nameOnHost } from './uses.ts'
