@@ -1,4 +1,5 @@
 import { constants } from 'node:fs'
+import { dirname } from 'node:path'
 import type { Inode, Kind } from './file-system.ts'
 import { fileError } from './system-error.ts'
 
@@ -12,6 +13,8 @@ export interface Mounts {
   readonly root: Inode
   /** What is mounted on this inode, if anything. */
   on(point: Inode): Inode | undefined
+  /** The mount that a path without links lies in. Nothing is renamed or linked from one into another. */
+  at?(path: string): { readonly isReadOnly: boolean }
 }
 
 /** Who makes a call. */
@@ -79,17 +82,20 @@ export class Files {
   }
 
   link(existing: string, path: string): void {
-    const inode = this.find(existing, 'link', false)
-    const { directory, name, inode: taken } = this.#place(path, 'link', false)
+    const { inode, path: from } = this.#existing(existing, 'link', false)
+    const { directory, name, inode: taken, path: to } = this.#place(path, 'link', false)
     if (taken !== undefined) throw fileError('EEXIST', 'link', existing, path)
-    if (inode.fileSystem !== directory.fileSystem) throw fileError('EXDEV', 'link', existing, path)
+    if (this.#isReadOnly(to)) throw fileError('EROFS', 'link', existing, path)
+    if (inode.fileSystem !== directory.fileSystem || this.#areApart(from, to))
+      throw fileError('EXDEV', 'link', existing, path)
     if (inode.kind === 'directory') throw fileError('EPERM', 'link', existing, path)
     this.#demand(directory, W_OK, 'link', path)
     directory.fileSystem.setEntries([directory, name, inode])
   }
 
   remove(path: string, syscall: 'unlink' | 'rmdir'): void {
-    const { directory, name, inode } = this.#existing(path, syscall, false)
+    const { directory, name, inode, path: real } = this.#existing(path, syscall, false)
+    if (this.#isReadOnly(dirname(real))) throw fileError('EROFS', syscall, path)
     this.#demand(directory, W_OK, syscall, path)
     if ((inode.kind === 'directory') !== (syscall === 'rmdir'))
       throw fileError(syscall === 'rmdir' ? 'ENOTDIR' : 'EISDIR', syscall, path)
@@ -102,7 +108,9 @@ export class Files {
     const fail = (code: string): Error => fileError(code, 'rename', from, to)
     const [source, target] = [this.#place(from, 'rename', false), this.#place(to, 'rename', false)]
     const { fileSystem } = source.directory
-    if (fileSystem !== target.directory.fileSystem) throw fail('EXDEV')
+    if (fileSystem !== target.directory.fileSystem || this.#areApart(source.path, target.path))
+      throw fail('EXDEV')
+    if (this.#isReadOnly(dirname(source.path))) throw fail('EROFS')
     if (source.inode === undefined) throw fail('ENOENT')
     if (target.path.startsWith(`${source.path}/`)) throw fail('EINVAL')
     if (source.path.startsWith(`${target.path}/`)) throw fail('ENOTEMPTY')
@@ -145,6 +153,7 @@ export class Files {
     else if (inode.kind === 'link') throw fileError('ELOOP', 'open', path)
     else if (inode.kind === 'socket') throw fileError('ENXIO', 'open', path)
     else if (inode.kind === 'directory' && writes) throw fileError('EISDIR', 'open', path)
+    else if (writes && this.#isReadOnly(place.path)) throw fileError('EROFS', 'open', path)
     else this.#demand(inode, (writes ? W_OK : 0) | ((flags & O_WRONLY) === 0 ? R_OK : 0), 'open', path)
     if ((flags & O_TRUNC) !== 0 && inode.size > 0) inode.fileSystem.write(inode, 0)
     this.#open.set(++this.#lastDescriptor, { inode, place, flags, position: 0 })
@@ -197,8 +206,10 @@ export class Files {
     for (const watcher of [...inode.watchers, ...place.directory.watchers]) watcher('change', place.name)
   }
 
-  #create({ directory, name, inode }: Place, kind: Kind, mode: number, syscall: string, path: string): Inode {
+  #create(place: Place, kind: Kind, mode: number, syscall: string, path: string): Inode {
+    const { directory, name, inode } = place
     if (inode !== undefined) throw fileError('EEXIST', syscall, path)
+    if (this.#isReadOnly(place.path)) throw fileError('EROFS', syscall, path)
     this.#demand(directory, W_OK, syscall, path)
     const { fileSystem } = directory
     if (kind === 'directory' && fileSystem.freeBytes === 0) throw fileError('ENOSPC', syscall, path)
@@ -241,6 +252,14 @@ export class Files {
     }
     const inode = inodes.length === 0 ? root : inodes.at(-1)
     return { directory: inodes.at(-2) ?? root, name: names.at(-1) ?? '', inode, path: `/${names.join('/')}` }
+  }
+
+  #isReadOnly(path: string): boolean {
+    return this.mounts.at?.(path).isReadOnly === true
+  }
+
+  #areApart(a: string, b: string): boolean {
+    return this.mounts.at?.(dirname(a)) !== this.mounts.at?.(dirname(b))
   }
 
   #may({ uid, gid, mode, kind }: Inode, rights: number): boolean {

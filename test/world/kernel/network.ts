@@ -1,3 +1,4 @@
+import { contains } from '../../../runtime/ipv4-subnets.ts'
 import type { Events } from './events.ts'
 import type { Host } from './host.ts'
 import { Endpoint } from './tcp.ts'
@@ -18,6 +19,8 @@ export interface Address {
 export interface Listener {
   readonly host: Host
   accept(endpoint: Endpoint): void
+  /** A published port refuses connections while nothing listens behind it. */
+  refuses?(to: Address): boolean
 }
 
 export type DatagramReceiver = (message: Buffer, from: Address) => void
@@ -65,6 +68,10 @@ export class Stack {
   readonly addresses = new Map<string, { readonly device: string; readonly prefix: number }>()
   readonly tcp = new Ports<Listener>()
   readonly udp = new Ports<DatagramReceiver>()
+  /** Without a default route, packets reach only the own subnets. */
+  hasDefaultRoute = true
+  /** The addresses of a name that only this namespace knows, such as that of a neighbouring container. */
+  lookUp: (name: string) => readonly string[] = () => []
 
   constructor(host: Host) {
     this.host = host
@@ -74,10 +81,17 @@ export class Stack {
     return isLoopback(address) || isAny(address) || this.addresses.has(address)
   }
 
+  /** The own address in the subnet of this one, if there is any. */
+  beside(address: string): string | undefined {
+    for (const [own, { prefix }] of this.addresses) if (contains(`${own}/${prefix}`, address)) return own
+    return undefined
+  }
+
   /** The own address from which packets go to this one. */
   sourceFor(address: string): string {
     if (isLoopback(address) || isAny(address)) return '127.0.0.1'
-    return this.addresses.has(address) ? address : ([...this.addresses.keys()][0] ?? '127.0.0.1')
+    if (this.addresses.has(address)) return address
+    return this.beside(address) ?? [...this.addresses.keys()][0] ?? '127.0.0.1'
   }
 }
 
@@ -152,8 +166,11 @@ export class Network {
         return void this.events.after(startedMs + next * 1000 - this.events.nowMs, () => attempt(count + 1))
       }
       const listener = stack.tcp.at(to)
-      const source = { address: from.sourceFor(to.address), port: from.tcp.free() }
-      const result = listener === undefined ? 'ECONNREFUSED' : this.join(from.host, listener, source, to)
+      const source = { address: sourceSeenBy(stack, from, to), port: from.tcp.free() }
+      const result =
+        listener === undefined || listener.refuses?.(to)
+          ? 'ECONNREFUSED'
+          : this.join(from.host, listener, source, to)
       this.events.after(this.latencyMs(stack.host, from.host), () => done(result))
     }
     this.events.after(LATENCY_MS.local, () => attempt(0))
@@ -172,18 +189,28 @@ export class Network {
   sendDatagram(from: Stack, port: number, to: Address, message: Buffer): void {
     const stack = this.#route(from, to.address)
     if (stack === undefined || stack === 'nowhere') return
-    const source = { address: from.sourceFor(to.address), port }
+    const source = { address: sourceSeenBy(stack, from, to), port }
     this.events.after(this.latencyMs(from.host, stack.host), () => stack.udp.at(to)?.(message, source))
   }
 
   /** Undefined if packets are lost. The world has no internet, so there is no route to an address that no host ever had. */
   #route(from: Stack, address: string): Stack | undefined | 'nowhere' {
     if (from.has(address)) return from
-    const near = [...from.host.containerStacks].find((stack) => stack.addresses.has(address))
-    const stack = near ?? this.#hosts.find((host) => host.stack.addresses.has(address))?.stack
+    if (!from.hasDefaultRoute && from.beside(address) === undefined) return 'nowhere'
+    const { host } = from
+    const container = [...host.containerStacks].find((stack) => stack.addresses.has(address))
+    // Docker drops the packets between two of its networks.
+    if (container !== undefined && from.beside(address) === undefined) return undefined
+    const isOnWire = ({ stack }: Host): boolean => stack.addresses.get(address)?.device === 'eth0'
+    const stack = container ?? (host.stack.addresses.has(address) ? host : this.#hosts.find(isOnWire))?.stack
     if (stack === undefined) return 'nowhere'
     return this.carries(from.host, stack.host) ? stack : undefined
   }
+}
+
+/** What a container sends to another host has the address of its own host. */
+function sourceSeenBy(receiver: Stack, from: Stack, to: Address): string {
+  return (receiver.host === from.host ? from : from.host.stack).sourceFor(to.address)
 }
 
 function isAny(address: string): boolean {

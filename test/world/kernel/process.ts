@@ -19,6 +19,13 @@ export interface ProcessOptions {
   /** Default: the files and the addresses of the host. A container has others. */
   readonly mounts?: Mounts
   readonly stack?: Stack
+  /** Default: that of the process that starts it. */
+  readonly group?: Group | null
+}
+
+/** A control group. Only the processes of containers have one. */
+export interface Group {
+  add(process: Process): void
 }
 
 /** How a process has ended. */
@@ -48,6 +55,7 @@ export class Process {
   readonly env: Record<string, string | undefined>
   readonly files: Files
   readonly stack: Stack
+  readonly group: Group | null
   readonly startedMs: number
   readonly random: () => number
   readonly stdin = new PassThrough()
@@ -61,7 +69,8 @@ export class Process {
   readonly globals = new Map<unknown, unknown>()
   /** Null while it runs. */
   ending: Ending | null = null
-  #held: (() => void)[] | null = null
+  readonly #holders = new Set<unknown>()
+  readonly #held: (() => void)[] = []
   readonly #seed: string
   #draws = 0
 
@@ -73,6 +82,8 @@ export class Process {
     this.files = new Files(options.mounts ?? host.mounts, options.user ?? { uid: 0, gid: 0 })
     this.files.cwd = options.cwd ?? '/'
     this.stack = options.stack ?? host.stack
+    this.group = options.group === undefined ? (currentProcess()?.group ?? null) : options.group
+    this.group?.add(this)
     this.startedMs = host.nowMs()
     this.#seed = `${host.world.seed} ${host.name} ${host.boots} ${pid}`
     this.random = seededRandom(this.randomBytes(4).readUInt32BE())
@@ -105,19 +116,22 @@ export class Process {
 
   /** Sends a signal. Without a handler, any but SIGSTOP and SIGCONT ends the process. */
   kill(signal: NodeJS.Signals): void {
-    if (signal === 'SIGSTOP') this.#held ??= []
-    else if (signal === 'SIGCONT') {
-      for (const run of this.#held ?? []) this.after(0, run)
-      this.#held = null
-    } else if (signal === 'SIGKILL' || this.handlers.listenerCount(signal) === 0)
+    if (signal === 'SIGSTOP' || signal === 'SIGCONT') this.hold('signal', signal === 'SIGSTOP')
+    else if (signal === 'SIGKILL' || this.handlers.listenerCount(signal) === 0)
       this.end({ code: null, signal })
     else this.after(0, () => this.handlers.emit(signal, signal))
+  }
+
+  /** Stops the process, or lets it go. It continues when no holder is left, so a signal does not thaw a frozen process. */
+  hold(holder: unknown, isHeld: boolean): void {
+    this.#holders[isHeld ? 'add' : 'delete'](holder)
+    if (this.#holders.size === 0) for (const run of this.#held.splice(0)) this.after(0, run)
   }
 
   end(ending: Ending): void {
     if (this.ending !== null) return
     this.ending = ending
-    this.#held = null
+    this.#held.length = 0
     for (const release of this.atEnd) release()
     this.atEnd.clear()
   }
@@ -133,7 +147,7 @@ export class Process {
   }
 
   #continue(run: () => void): void {
-    if (this.#held !== null) this.#held.push(run)
+    if (this.#holders.size > 0) this.#held.push(run)
     else if (this.ending === null) context.run(this, run)
   }
 }

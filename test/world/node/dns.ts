@@ -15,13 +15,14 @@ function notFound(syscall: string, hostname: string): Error {
 
 /** The addresses of a name, or an address itself. @throws Error `ENOTFOUND` */
 export function addressesOf(
-  { host }: Process,
+  { host, stack }: Process,
   name: string,
   syscall = 'getaddrinfo',
 ): readonly [string, ...string[]] {
   if (isIP(name)) return [name]
-  const [first, ...others] =
-    name === 'localhost' ? ['127.0.0.1'] : (host.world.network.names.get(name.replace(/\.$/, '')) ?? [])
+  const bare = name.replace(/\.$/, '')
+  const near = name === 'localhost' ? ['127.0.0.1'] : stack.lookUp(bare)
+  const [first, ...others] = near.length > 0 ? near : (host.world.network.names.get(bare) ?? [])
   if (first === undefined) throw notFound(syscall, name)
   return [first, ...others]
 }

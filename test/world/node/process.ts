@@ -1,4 +1,5 @@
 import os from 'node:os'
+import { Files } from '../kernel/files.ts'
 import type { Process } from '../kernel/process.ts'
 import { systemError } from '../kernel/system-error.ts'
 import { replace, replaceValues } from './replace.ts'
@@ -63,7 +64,8 @@ export function replaceProcess(): void {
   // libp2p shares its locks with worker threads, of which a simulated process has none.
   replace(globalThis, { BroadcastChannel: () => Object.assign(new EventTarget(), { unref() {} }) })
   replace(os, {
-    hostname: ({ host }) => host.name,
+    hostname: ({ files, host }) =>
+      new Files(files.mounts, host.files.user).find('/etc/hostname', 'open').content.toString().trim(),
     networkInterfaces: interfaces,
     tmpdir: ({ env }) => env.TMPDIR ?? '/tmp',
     homedir: ({ env }) => env.HOME ?? '/',

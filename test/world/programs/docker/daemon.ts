@@ -1,0 +1,63 @@
+import { once } from 'node:events'
+import type { Server } from 'node:http'
+import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import type { Process } from '../../kernel/process.ts'
+import { apiServer } from './api.ts'
+import type { Engine } from './engine.ts'
+import { restore, stop } from './life-cycle.ts'
+import { ARCHIVE_ROUTES } from './routes/archives.ts'
+import { CONTAINER_ROUTES } from './routes/containers.ts'
+import { IMAGE_ROUTES } from './routes/images.ts'
+import { NETWORK_ROUTES } from './routes/networks.ts'
+import { streamRoutes } from './routes/streams.ts'
+import { SYSTEM_ROUTES } from './routes/system.ts'
+import { VOLUME_ROUTES } from './routes/volumes.ts'
+import { lookAt } from './trees.ts'
+
+export const SOCKET = '/var/run/docker.sock'
+export const DOCKER_GID = 998
+
+/**
+ * The program `dockerd`. It answers once the containers with a restart policy have started, and stops all containers at SIGTERM.
+ * @param admit is awaited before each call, with its method and path
+ */
+export async function runDaemon(
+  engine: Engine,
+  process: Process,
+  admit: (line: string) => Promise<void>,
+): Promise<number> {
+  const terminated = once(process.handlers, 'SIGTERM')
+  Object.assign(engine, { daemon: process, isShuttingDown: false })
+  process.atEnd.add(() => engine.listeners.clear())
+  for (const container of engine.containers.values())
+    Object.assign(container, { turns: new SerialQueue(), isRemoving: false })
+  engine.events.length = 0
+  engine.groups.slice('system.slice')
+  engine.networks.restore()
+  const restored = restore(engine)
+  const routes = {
+    ...SYSTEM_ROUTES,
+    ...CONTAINER_ROUTES,
+    ...streamRoutes(),
+    ...ARCHIVE_ROUTES,
+    ...IMAGE_ROUTES,
+    ...VOLUME_ROUTES,
+    ...NETWORK_ROUTES,
+  }
+  const server = apiServer(engine, routes, (line) => restored.then(() => admit(line)))
+  listen(process, server)
+  await Promise.all([restored, terminated])
+  engine.isShuttingDown = true
+  await Promise.all([...engine.containers.values()].map((container) => stop(engine, container)))
+  return 0
+}
+
+/** The socket belongs to systemd and outlives the daemon, so a container that has mounted it also reaches the next daemon. */
+function listen({ files, atEnd }: Process, server: Server): void {
+  const socket = lookAt(files, SOCKET) ?? files.create(SOCKET, 'socket', 0o660, 'listen')
+  const own = `${SOCKET}.daemon`
+  server.listen(own)
+  Object.assign(socket, { gid: DOCKER_GID, mode: 0o660, listener: files.find(own, 'listen').listener })
+  files.remove(own, 'unlink')
+  atEnd.add(() => Object.assign(socket, { listener: null }))
+}
