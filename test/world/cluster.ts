@@ -2,8 +2,13 @@ import { type HttpResponse, httpRequest } from '../../runtime/http-request.ts'
 import { until } from '../until.ts'
 import type { Finished, Host } from './kernel/host.ts'
 import type { World } from './kernel/world.ts'
-import { installAccounts } from './programs/accounts.ts'
+import { addGroup, installAccounts } from './programs/accounts.ts'
+import { APP, APPLICATION } from './programs/application.ts'
+import { installCompose } from './programs/compose/compose.ts'
 import { installConstellation } from './programs/constellation.ts'
+import { DOCKER_GID } from './programs/docker/daemon.ts'
+import { installDocker } from './programs/docker/docker.ts'
+import { registryOf } from './programs/docker/registry.ts'
 import { Systemd, type Unit } from './programs/systemd.ts'
 
 const API = 'http://127.0.0.1:8500'
@@ -16,13 +21,18 @@ export class Server {
   readonly systemd: Systemd
   readonly agent: Unit
 
-  /** Adds the host to the world, and boots it. */
-  constructor(world: World, name: string) {
+  /** Adds the host to the world, and boots it. With `docker` it has the engine and Compose. */
+  constructor(world: World, name: string, { docker = false } = {}) {
     this.name = name
     this.host = world.addHost(name)
     this.systemd = new Systemd(this.host)
     this.agent = installConstellation(this.host, this.systemd)
     installAccounts(this.host)
+    if (docker) {
+      addGroup(this.host, 'docker', DOCKER_GID)
+      installDocker(this.host, this.systemd)
+      installCompose(this.host)
+    }
     this.host.boot()
   }
 
@@ -58,18 +68,29 @@ export interface ClusterOptions {
   readonly hosts?: number
   /** For `init` and `join`. */
   readonly flags?: readonly string[]
+  /** The hosts have Docker and run projects, and the registry has the image `APP`. */
+  readonly projects?: boolean
 }
 
 /** Sets up a cluster as its users do, with `init --no-access` and `join`, and waits until it is whole. */
 export async function foundCluster(
   world: World,
-  { hosts = 3, flags = [] }: ClusterOptions = {},
+  { hosts = 3, flags: given = [], projects = false }: ClusterOptions = {},
 ): Promise<Server[]> {
-  const servers = Array.from({ length: hosts }, (_, index) => new Server(world, `n${index + 1}`))
+  const flags = projects ? ['--projects', ...given] : given
+  if (projects) registryOf(world).push(APP, APPLICATION)
+  const servers = Array.from(
+    { length: hosts },
+    (_, index) => new Server(world, `n${index + 1}`, { docker: projects }),
+  )
   const [first, ...others] = servers as [Server, ...Server[]]
   const token = /cstjoin\S+/.exec(await first.must(['init', '--no-access', ...flags]))?.[0] ?? ''
   for (const server of others) await server.must(['join', token, ...flags])
   await whole(servers)
+  if (projects)
+    await until(async () => (await first.api<{ hosts: string[] }>('projects')).hosts.length === hosts, {
+      why: 'all hosts offer to run projects',
+    })
   return servers
 }
 

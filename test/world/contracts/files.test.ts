@@ -76,6 +76,8 @@ t.test('streams, handles, patterns, modes and the words of an error', async (t) 
     await fsp.utimes(at('x/copy'), 1000, 2000)
     await fsp.symlink('x/y', at('link'))
     const handle = await fsp.open(at('x/copy'))
+    await fsp.writeFile(at('x/y/z/only'), '')
+    const opened = fs.opendirSync(at('x/y/z'))
     return [
       first === at('x'),
       await text(fs.createReadStream(at('link/streamed'), { start: 1, end: 4 })),
@@ -85,6 +87,7 @@ t.test('streams, handles, patterns, modes and the words of an error', async (t) 
       ['x/y', 'x/copy'].map((name) => fs.statSync(at(name)).mode),
       fs.statSync(at('x/copy'), { bigint: true }).mtimeNs,
       fs.statSync(at('none'), { throwIfNoEntry: false }),
+      [opened.readSync()?.name, opened.readSync(), opened.closeSync()],
       fs.readdirSync(at('x'), { recursive: true }).sort(),
       fs.readdirSync(folder, { withFileTypes: true }).map((entry) => [entry.name, entry.isSymbolicLink()]),
       fs.globSync(['x/*/s*', 'x/**/z', 'none/*'], { cwd: folder }).sort(),

@@ -155,6 +155,10 @@ export function replaceFiles(): void {
   const calls: Record<string, Replacement> = {
     existsSync: orCheckout('existsSync', exists),
     watch,
+    opendirSync(process, path: Path) {
+      const entries = CALLS.readdir?.(process, path, { withFileTypes: true }) as unknown[]
+      return { path, readSync: () => entries.shift() ?? null, closeSync() {} }
+    },
     mkdtempDisposableSync(process, prefix: string) {
       const path = FILE_CALLS.mkdtemp(process, prefix)
       const remove = (): void => FILE_CALLS.rm(process, path, { recursive: true, force: true })

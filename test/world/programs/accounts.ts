@@ -19,6 +19,11 @@ export function userOf(host: Host, name: string): Required<User> {
   return { uid: Number(uid), gid: Number(gid), groups: groups.map(([, , id]) => Number(id)) }
 }
 
+/** Adds a group without members, as the package of a program does. */
+export function addGroup(host: Host, name: string, gid: number): void {
+  host.writeFile('/etc/group', `${host.readFile('/etc/group')}${name}:x:${gid}:\n`)
+}
+
 /** Installs `getent`, `id`, `usermod`, `runuser` and `env`, each with the one form that the product uses. */
 export function installAccounts(host: Host): void {
   const install = (
