@@ -79,13 +79,14 @@ export function serversOf(copy: Contribution): readonly Server[] {
   const path = new Set(all).size === 1 && pathOf(copy)
   return [...new Set(all)].flatMap((url) => {
     const [, scheme, place = '', port] = /^(\w+):\/\/(.*:(\d+))$/.exec(url) ?? []
-    const site = scheme === 'http' ? (name ?? place) : null
+    const site = scheme === 'http' || scheme === 'https' ? (name ?? place) : null
+    const asking = { site, ...path, ...(scheme === 'https' && { hasTls: true }) }
     // The first port of a tunnel never leads to another copy.
     const tunnel = copy.instance.service.tunnels?.find(({ address }) => place.startsWith(`${address}:`))
     if (tunnel !== undefined)
-      return site === null ? [] : { host: tunnel.address, port: tunnel.port, site, ...path }
+      return site === null ? [] : { host: tunnel.address, port: tunnel.port, ...asking }
     if (port === undefined || place !== formatHostPort({ host, port: Number(port) })) return []
-    return { host, port: Number(port), site, ...path }
+    return { host, port: Number(port), ...asking }
   })
 }
 

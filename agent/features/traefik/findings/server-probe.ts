@@ -1,12 +1,15 @@
 import { connect } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import type { HostPort } from '../../../../discovery/host-port.ts'
 
 /** A server that Traefik sends visitors to. */
 export interface Server extends HostPort {
-  /** The name under which visitors ask for it; null if it does not speak plain HTTP, so that only a connection is tried. */
+  /** The name under which visitors ask for it; null if it does not speak HTTP/1.1, so that only a connection is tried. */
   readonly site: string | null
   /** What is asked for. Default `/`. */
   readonly path?: string
+  /** It speaks HTTPS. Its certificate is not verified, because the request has no secret. */
+  readonly hasTls?: boolean
 }
 
 type Method = 'HEAD' | 'GET'
@@ -40,12 +43,17 @@ export async function visit(server: Server, timeoutMs: number): Promise<ServerPr
 }
 
 function ask(
-  { host, port, site, path = '/' }: Server,
+  { host, port, site, path = '/', hasTls }: Server,
   method: Method,
   timeoutMs: number,
 ): Promise<ServerProbeOutcome> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port })
+    const isSecured = hasTls && site !== null
+    const socket = isSecured ? connectTls({ host, port, rejectUnauthorized: false }) : connect({ host, port })
+    // A server may demand a client certificate or a name that only Traefik gives, and then says nothing about its application.
+    const closed: ServerProbeOutcome = isSecured
+      ? { kind: 'answered', status: null, method }
+      : { kind: 'closed' }
     let isConnected = false
     const end = (outcome: ServerProbeOutcome): void => {
       clearTimeout(timer)
@@ -57,10 +65,8 @@ function ask(
     const mute: ServerProbeOutcome = { kind: 'mute', how: `no answer within ${timeoutMs / 1000} s` }
     // After a stall of this process, timers run before the events that have waited.
     const timer = setTimeout(() => setImmediate(fail, 'no answer', mute), timeoutMs)
-    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) =>
-      fail(REASONS[code] ?? code, { kind: 'closed' }),
-    )
-    socket.on('end', () => fail('closed', { kind: 'closed' }))
+    socket.on('error', ({ code = '' }: NodeJS.ErrnoException) => fail(REASONS[code] ?? code, closed))
+    socket.on('end', () => fail('closed', closed))
     socket.on('data', (chunk: Buffer) => {
       const [, status] = /^HTTP\/1\.\d (\d{3})/.exec(chunk.toString('latin1', 0, 12)) ?? []
       end({ kind: 'answered', status: status === undefined ? null : Number(status), method })

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { createServer as createTlsServer } from 'node:tls'
 import t, { type Test } from 'tap'
 import {
   emptyRouteFindings,
@@ -9,12 +10,14 @@ import { traefikOptions } from '../../../../agent/features/traefik/options.ts'
 import { maintenanceCheck } from '../../../../discovery/health/maintenance.ts'
 import { contributionOf } from '../../../../providers/traefik/instance/contribution.ts'
 import { ImmutableMap } from '../../../../runtime/immutable-map.ts'
+import { certificate } from '../../../discovery/health/certificate.ts'
 import { type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
 import { until } from '../../../until.ts'
 import { localCluster } from '../../local-cluster.ts'
 import { TRAEFIK_DEFAULTS } from '../../tables.ts'
 
 const RULE = { 'traefik.http.routers.web.rule': 'Host(`www.example.com`)' }
+const SCHEME = 'traefik.http.services.web.loadbalancer.server.scheme'
 const copy = (spec: InstanceSpec = {}, labels: Record<string, string> = {}) =>
   contributionOf(
     instance({ nodeAddress: '127.0.0.1', labels: { ...RULE, ...labels }, ...spec }),
@@ -113,7 +116,7 @@ t.test('an error is also found in a server without HEAD, and in one that has onl
   ])
 })
 
-t.test('no request goes to what Traefik on this host would not send plain HTTP to', async (t) => {
+t.test('no request goes to what Traefik on this host would not send HTTP/1.1 to', async (t) => {
   const { port, requests } = await server(t, () => {})
   t.same(await probed([copy({ port })], { isPolled: false }), [], 'no Traefik anywhere')
   t.same(await probed([copy({ port })], { isAsked: false }), [], 'the node that is asked sends the request')
@@ -124,11 +127,23 @@ t.test('no request goes to what Traefik on this host would not send plain HTTP t
     [],
     'not the address of its node',
   )
-  t.same(
-    await probed([copy({ port }, { 'traefik.http.services.web.loadbalancer.server.scheme': 'https' })]),
-    [],
-  )
+  t.same(await probed([copy({ port }, { [SCHEME]: 'h2c' })]), [])
   t.same(requests, [])
+})
+
+t.test('an error is found behind TLS, and a demand for a client certificate is none', async (t) => {
+  const files = certificate(t.testdir())
+  if (files === null) return t.pass(t.name, { skip: 'needs openssl to make a certificate' })
+  const found = async (options: object) => {
+    const listener = createTlsServer({ ...files, ...options }, (socket) =>
+      socket.on('error', () => {}).once('data', () => answering(500)(socket)),
+    )
+    await once(listener.listen(0, '127.0.0.1'), 'listening')
+    t.teardown(() => void listener.close())
+    return probed([copy({ port: (listener.address() as AddressInfo).port }, { [SCHEME]: 'https' })])
+  }
+  t.match(await found({}), [/^warn server-failing .*answers 500 to HEAD \/$/])
+  t.same(await found({ requestCert: true }), [])
 })
 
 t.test('routes without a server are named if every copy was taken out', async (t) => {
