@@ -145,6 +145,7 @@ t.test('cp, du, realpath, rm, stat and sync', async (t) => {
       await run('cp --attributes-only --preserve=mode,xattr', 'target/copy/kept', 'target/copy/-rf'),
       describe(at('target/copy')),
       await run('du -skc', 'source/data/kept', 'source/data/inner/hard', 'source/data/link', 'gone'),
+      await run('du -skx', 'source/data/kept'),
       await run('realpath -e -qz --', ...paths),
       await run('realpath -m -qz --', ...paths),
       await run('rm -rf --', 'target/copy', 'gone', 'source/data/link'),

@@ -26,25 +26,31 @@ function forEach(verb: string, work: (process: Process, path: string) => unknown
   }
 }
 
-const diskUsage: Form = async (process, paths) => {
-  const counted = new Set<Inode>()
-  const bytesAt = (path: string): number => {
-    const inode = process.files.find(path, 'lstat', false)
-    if (counted.has(inode)) return 0
-    counted.add(inode)
-    if (inode.kind !== 'directory') return blocksOf(inode.size)
-    return process.files.list(path).reduce((sum, [name]) => sum + bytesAt(join(path, name)), BLOCK_BYTES)
+/** With `c` it adds the total, and with `x` it leaves other file systems out. */
+const diskUsage =
+  (option: 'c' | 'x'): Form =>
+  async (process, paths) => {
+    const counted = new Set<Inode>()
+    const bytesAt = (path: string, parent?: Inode): number => {
+      const inode = process.files.find(path, 'lstat', false)
+      const isElsewhere = parent !== undefined && parent.fileSystem !== inode.fileSystem
+      if (counted.has(inode) || (option === 'x' && isElsewhere)) return 0
+      counted.add(inode)
+      if (inode.kind !== 'directory') return blocksOf(inode.size)
+      return process.files
+        .list(path)
+        .reduce((sum, [name]) => sum + bytesAt(join(path, name), inode), BLOCK_BYTES)
+    }
+    let total = 0
+    const isWell = await forEach('cannot access', (_, path) => {
+      if (counted.has(process.files.find(path, 'lstat', false))) return
+      const bytes = bytesAt(path)
+      total += bytes
+      process.stdout.write(`${bytes / 1024}\t${path}\n`)
+    })(process, paths)
+    if (option === 'c') process.stdout.write(`${total / 1024}\ttotal\n`)
+    return isWell
   }
-  let total = 0
-  const isWell = await forEach('cannot access', (_, path) => {
-    if (counted.has(process.files.find(path, 'lstat', false))) return
-    const bytes = bytesAt(path)
-    total += bytes
-    process.stdout.write(`${bytes / 1024}\t${path}\n`)
-  })(process, paths)
-  process.stdout.write(`${total / 1024}\ttotal\n`)
-  return isWell
-}
 
 /** @param copies the paths of the copies so far, by their originals, so that hard links stay such */
 async function copyAll(
@@ -101,7 +107,8 @@ const FORMS: Readonly<Record<string, Form>> = {
       const { mode, attributes } = files.find(from, 'stat')
       files.change(files.find(to, 'stat'), { mode, attributes }, 'chmod', to)
     })(process, [from]),
-  'du -skc': diskUsage,
+  'du -skc': diskUsage('c'),
+  'du -skx': diskUsage('x'),
   'realpath -e -qz --': forEach('', async ({ stdout }, path) => stdout.write(`${await fs.realpath(path)}\0`)),
   'realpath -m -qz --': forEach('', async ({ stdout }, path) => stdout.write(`${await guessedPath(path)}\0`)),
   'rm -rf --': forEach('cannot remove', async (_, path) => {

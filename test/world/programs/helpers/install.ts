@@ -1,5 +1,6 @@
 /* What the product's helper containers take from their host: its own executable, a shell, tar and a few small programs. */
 
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { GUARD_ARGUMENT } from '../../../../providers/guard/invocation.ts'
 import { runGuard } from '../../../../providers/guard/program.ts'
@@ -12,7 +13,7 @@ import { BACKUPS_ARGUMENT } from '../../../../providers/restic/invocation.ts'
 import type { Host } from '../../kernel/host.ts'
 import type { Program } from '../../kernel/process.ts'
 import { installFileTools } from './file-tools.ts'
-import { installShell } from './shell.ts'
+import { addFragments, installShell } from './shell.ts'
 import { tar } from './tar.ts'
 
 /** A server keeps its process alive. */
@@ -38,6 +39,10 @@ export function withHelpers(commandLine: Program): Program {
 /** Installs the programs of a Debian host that the helpers run. */
 export function installHelperTools(host: Host): void {
   installShell(host)
+  addFragments(host, {
+    code: 'timeout 600 nice -n 19 du -skx /data; exit',
+    run: async () => (await once(spawn('du', ['-skx', '/data'], { stdio: 'inherit' }), 'close'))[0],
+  })
   installFileTools(host)
   host.install('/usr/bin/tar', tar)
 }
