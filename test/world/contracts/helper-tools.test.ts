@@ -1,12 +1,15 @@
 import { execFile } from 'node:child_process'
+import { once } from 'node:events'
 import fs from 'node:fs'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import zlib from 'node:zlib'
 import t, { type Test } from 'tap'
-import type { HelperCall } from '../../../providers/helpers/protocol.ts'
+import { connectHelper } from '../../../providers/helpers/exchange.ts'
+import { type HelperCall, SOCKET_NAME } from '../../../providers/helpers/protocol.ts'
 import {
   applyMetadata,
   listMetadata,
@@ -152,6 +155,25 @@ t.test('cp, du, realpath, rm, stat and sync', async (t) => {
       fs.readdirSync(at('target')),
       /^[\da-f]+\n$/.test((await run('stat -f -c %i', 'source')).out),
       await run('sync --file-system', 'source', 'gone'),
+    ]
+  })
+})
+
+t.test('a path through a descriptor follows its folder, also to a socket', async (t) => {
+  await withSample(t, async (at) => {
+    await using folder = await fs.promises.open(at('target/data'))
+    fs.renameSync(at('target/data'), at('renamed'))
+    const server = createServer((socket) => socket.end('heard'))
+    await once(server.listen(`/proc/${process.pid}/fd/${folder.fd}/${SOCKET_NAME}`), 'listening')
+    const seen = [
+      fs.readdirSync(at('renamed')),
+      `${await buffer((await connectHelper(at('renamed'))) as Readable)}`,
+    ]
+    await once(server.close(), 'close')
+    return [
+      seen,
+      await connectHelper(at('renamed')),
+      await outcome(() => fs.statSync('/proc/self/fd/9999/name')),
     ]
   })
 })

@@ -7,6 +7,7 @@ const { O_APPEND, O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_RDWR, O_TRUNC, O_W
   constants
 const LINKS_MAX = 40
 const NAME_BYTES_MAX = 255
+const BEHIND_DESCRIPTOR = /^\/proc\/(self|\d+)\/fd\/(\d+)(?:$|\/(.*))/s
 
 /** The tree of files that a process sees: a root, and what is mounted on its directories and files. */
 export interface Mounts {
@@ -48,6 +49,8 @@ export class Files {
   umask = 0o022
   readonly mounts: Mounts
   readonly user: User
+  /** Finds the files of another process, for the paths below `/proc/PID/fd`. */
+  ofProcess: (pid: number) => Files | undefined = () => undefined
   readonly #open = new Map<number, OpenFile>()
   #lastDescriptor = 16
 
@@ -228,9 +231,8 @@ export class Files {
   #place(path: string, syscall: string, follows: boolean): Place {
     if (path === '') throw fileError('ENOENT', syscall, path)
     const { root } = this.mounts
-    const left = (path.startsWith('/') ? path : `${this.cwd}/${path}`).split('/').reverse()
-    const names: string[] = []
-    const inodes: (Inode | undefined)[] = []
+    const { names, inodes, rest } = this.#beginning(path, syscall)
+    const left = rest === '' ? [] : rest.split('/').reverse()
     for (let links = 0; left.length > 0; ) {
       const name = left.pop() as string
       const directory = inodes.length === 0 ? root : inodes.at(-1)
@@ -252,6 +254,20 @@ export class Files {
     }
     const inode = inodes.length === 0 ? root : inodes.at(-1)
     return { directory: inodes.at(-2) ?? root, name: names.at(-1) ?? '', inode, path: `/${names.join('/')}` }
+  }
+
+  /** A walk begins at the root, or at the open file that `/proc/PID/fd/N` stands for. */
+  #beginning(
+    path: string,
+    syscall: string,
+  ): { names: string[]; inodes: (Inode | undefined)[]; rest: string } {
+    const absolute = path.startsWith('/') ? path : `${this.cwd}/${path}`
+    const [, owner, descriptor, rest = ''] = BEHIND_DESCRIPTOR.exec(absolute) ?? []
+    if (owner === undefined) return { names: [], inodes: [], rest: absolute }
+    const files = owner === 'self' ? this : this.ofProcess(Number(owner))
+    const file = files?.#open.get(Number(descriptor))
+    if (file === undefined) throw fileError('ENOENT', syscall, path)
+    return { names: file.place.path.split('/').slice(1), inodes: [file.place.directory, file.inode], rest }
   }
 
   #isReadOnly(path: string): boolean {

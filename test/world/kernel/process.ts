@@ -81,6 +81,7 @@ export class Process {
     this.env = { ...options.env }
     this.files = new Files(options.mounts ?? host.mounts, options.user ?? { uid: 0, gid: 0 })
     this.files.cwd = options.cwd ?? '/'
+    this.files.ofProcess = (other) => host.processes.get(other)?.files
     this.stack = options.stack ?? host.stack
     this.group = options.group === undefined ? (currentProcess()?.group ?? null) : options.group
     this.group?.add(this)

@@ -92,7 +92,13 @@ export class ContainerMounts implements Mounts {
           isReadOnly: false,
         })),
     )
-    const lines = [...this.list, ...inherited].map(({ source, target, root: { fileSystem }, isReadOnly }) => {
+    // Linux would show the new name of a source that was renamed. The product only looks for a change.
+    const own = this.list.map((mount) =>
+      mount.source === '' || lookAt(this.#host.files, mount.source) === mount.root
+        ? mount
+        : { ...mount, source: `${mount.source}//deleted` },
+    )
+    const lines = [...own, ...inherited].map(({ source, target, root: { fileSystem }, isReadOnly }) => {
       const { type, device } = fileSystem
       return `1 0:${device} ${source || '/'} ${target} ${isReadOnly ? 'ro' : 'rw'} - ${type} /dev/vda${device} rw\n`
     })
