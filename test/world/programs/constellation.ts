@@ -3,6 +3,7 @@ import { runCli } from '../../../agent/run-cli.ts'
 import type { Host } from '../kernel/host.ts'
 import { userOf } from './accounts.ts'
 import { installHelperTools, withHelpers } from './helpers/install.ts'
+import { installRestic } from './restic/restic.ts'
 import type { Systemd, Unit } from './systemd.ts'
 
 const CONFIGURATION = readFileSync(new URL('../../../systemd/constellation.yaml', import.meta.url))
@@ -14,6 +15,7 @@ const CREDENTIALS = '/run/credentials/constellation.service'
 export function installConstellation(host: Host, systemd: Systemd): Unit {
   host.install('/usr/bin/constellation', withHelpers(runCli))
   installHelperTools(host)
+  installRestic(host)
   host.writeFile(
     '/etc/passwd',
     'root:x:0:0::/root:/bin/sh\nconstellation:x:999:999::/var/lib/constellation:/usr/sbin/nologin\n',

@@ -13,7 +13,8 @@ import { complain } from './complaints.ts'
 const COMMON = '--file=- --blocking-factor=128 --numeric-owner --xattrs --xattrs-include=security.capability'
 const CREATE = '--create --format=posix --no-recursion --null --no-unquote --files-from=-'
 const EXTRACT = '--extract --same-permissions --read-full-records --ignore-zeros --warning=no-timestamp'
-const TYPES = { file: '0', hardLink: '1', link: '2', directory: '5' }
+/** The type flags of POSIX. */
+export const TYPES = { file: '0', hardLink: '1', link: '2', directory: '5' }
 const BYTES_PER_MS = 100_000
 const FAILED = 2
 
@@ -77,7 +78,8 @@ function memberOf(inode: Inode, path: string, firstName: string): Member {
   return { type, mode, records, content: Buffer.from(type === TYPES.file ? inode.content : '') }
 }
 
-function bytesOf({ type, mode, records, content }: Member): Buffer {
+/** Writes an entry with an extended header. */
+export function bytesOf({ type, mode, records, content }: Member): Buffer {
   const lines = Object.entries(records).map(([key, value]) => {
     const line = ` ${key}=${value}\n`
     let length = Buffer.byteLength(line)
