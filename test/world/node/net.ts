@@ -95,13 +95,14 @@ function connect(this: Socket, process: Process, ...args: unknown[]): Socket {
 /** @throws Error as `listen` emits it */
 function bind(
   process: Process,
-  { path, host, port = 0 }: Target,
+  { path, host, port = 0, writableAll }: Target,
   listener: Listener,
 ): Omit<Listening, 'sockets'> {
   const { files, stack } = process
   if (path) {
     try {
       const inode = Object.assign(files.create(path, 'socket', 0o777, 'listen'), { listener })
+      if (writableAll) inode.mode |= 0o222
       return { address: path, unbind: () => Object.assign(inode, { listener: null }) }
     } catch (error) {
       const { code = '' } = error as NodeJS.ErrnoException
