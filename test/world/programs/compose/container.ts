@@ -14,7 +14,7 @@ const CONFIG = {
 }
 const HOST_CONFIG = {
   ...{ init: 'Init', read_only: 'ReadonlyRootfs', privileged: 'Privileged', cgroup_parent: 'CgroupParent' },
-  ...{ cap_add: 'CapAdd', cap_drop: 'CapDrop', pid: 'PidMode', ipc: 'IpcMode' },
+  ...{ cap_add: 'CapAdd', cap_drop: 'CapDrop', security_opt: 'SecurityOpt', pid: 'PidMode', ipc: 'IpcMode' },
   ...{ dns: 'Dns', dns_search: 'DnsSearch', dns_opt: 'DnsOptions' },
 }
 const CHECK_TIMES = { interval: 'Interval', timeout: 'Timeout', start_period: 'StartPeriod' }

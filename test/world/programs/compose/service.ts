@@ -19,7 +19,7 @@ export interface Scope {
 const AS_WRITTEN = [
   ...['image', 'container_name', 'hostname', 'user', 'working_dir', 'restart', 'pull_policy', 'profiles'],
   ...['network_mode', 'pid', 'ipc', 'links', 'external_links', 'volumes_from', 'cgroup_parent', 'scale'],
-  ...['stop_signal', 'init', 'read_only', 'privileged', 'cap_add', 'cap_drop', 'dns_opt'],
+  ...['stop_signal', 'init', 'read_only', 'privileged', 'cap_add', 'cap_drop', 'security_opt', 'dns_opt'],
 ]
 const PORT = /^(?:(?:(\d+\.\d+\.\d+\.\d+):)?(\d*):)?(\d+)(?:\/(tcp|udp))?$/
 

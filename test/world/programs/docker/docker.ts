@@ -82,6 +82,11 @@ export class Docker {
     return this.#engine.container(name)
   }
 
+  /** The names of all networks. */
+  networks(): string[] {
+    return [...this.#engine.networks.all.keys()]
+  }
+
   /** The names of all volumes. */
   volumes(): string[] {
     return [...this.#engine.volumes.all.keys()]
