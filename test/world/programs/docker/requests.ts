@@ -16,9 +16,10 @@ export class Refusal extends Error {
   /** Takes a refusal, or an error of a call on a file, which it puts into the words of Go. @throws any other error */
   static from(error: unknown, status = 500, prefix = ''): Refusal {
     if (error instanceof Refusal) return error
-    const { syscall, path, message } = error as NodeJS.ErrnoException
+    const { syscall, path, message, code } = error as NodeJS.ErrnoException
     if (syscall === undefined) throw error
-    return new Refusal(status, `${prefix}${syscall} ${path ?? ''}: ${/: ([^,]*)/.exec(message)?.[1]}`)
+    const reason = code === 'EEXIST' ? 'file exists' : /: ([^,]*)/.exec(message)?.[1]
+    return new Refusal(status, `${prefix}${syscall} ${path ?? ''}: ${reason}`)
   }
 }
 

@@ -55,10 +55,14 @@ export function addFragments(host: Host, ...fragments: readonly Fragment[]): voi
   FRAGMENTS.getOrInsert(host, []).push(...fragments)
 }
 
-/** Installs `/bin/sh`, where `/bin` leads to `/usr/bin`. */
+/** Installs `/bin/sh` and `sleep`, where `/bin` leads to `/usr/bin`. */
 export function installShell(host: Host): void {
   addFragments(host, ...SUPERVISOR)
   host.files.create('/bin', 'link', 0o777, 'symlink').target = 'usr/bin'
+  host.install(
+    '/usr/bin/sleep',
+    ([seconds], process) => new Promise((resolve) => process.after(Number(seconds) * 1000, () => resolve(0))),
+  )
   host.install('/usr/bin/sh', async ([flag, script = '', , ...args], process) => {
     if (flag !== '-c') host.world.refuse(`sh ${flag}`)
     const lines = createInterface(process.stdin)[Symbol.asyncIterator]()
