@@ -38,10 +38,10 @@ const WITHIN = new Set([
     'stream/promises',
     'string_decoder',
   ],
-  ...['tty', 'url', 'util', 'v8', 'vm', 'zlib'],
+  ...['tty', 'url', 'util', 'v8', 'vm', 'worker_threads', 'zlib'],
 ])
 /** Code that runs as a program of its own, as root, and needs more of the kernel than the world has. */
-const HELPERS = /^providers\/(networks\/link|pools\/helper)\//
+const HELPERS = /^providers\/networks\/link\//
 /** Files that the world cannot run. A scene fails if it gets to one of them. */
 const BEYOND = [
   'agent/cli/remote/login.ts',

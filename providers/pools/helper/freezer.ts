@@ -43,21 +43,11 @@ type Freezer = (typeof VERSIONS)[number] & { readonly folder: string }
 
 /** A container may write to two pools, and their snapshots must not thaw it for each other. */
 const freezes = new SerialQueue()
-const watchdog = new Watchdog(() =>
-  ENGINE_CONTROLLERS.flatMap((controller) => groupOf(process.pid, CONTAINER_ID, controller) ?? []).map(
-    (own) => join(dirname(own), `constellation-thaw-${hash('sha256', process.argv[3] ?? '').slice(0, 8)}`),
-  ),
-)
-let groupWatch: GroupWatch | undefined
+const watchdog = new Watchdog(watchdogGroups)
+const groupWatch = new GroupWatch(topGroup)
 
 /** Returns a text that stays the same only while no container starts on this host; null if that cannot be known. */
-export async function startsToken(): Promise<string | null> {
-  if (groupWatch === undefined) {
-    let top = freezerOf(process.pid, CONTAINER_ID)?.folder
-    if (top === undefined) return null
-    while (existsSync(join(dirname(top), 'cgroup.procs'))) top = dirname(top)
-    groupWatch = new GroupWatch(top)
-  }
+export function startsToken(): Promise<string | null> {
   return groupWatch.token()
 }
 
@@ -123,6 +113,19 @@ export async function whileFrozen(
       thaw()
     }
   })
+}
+
+function watchdogGroups(): string[] {
+  const name = `constellation-thaw-${hash('sha256', process.argv[3] ?? '').slice(0, 8)}`
+  const own = ENGINE_CONTROLLERS.flatMap((controller) => groupOf(process.pid, CONTAINER_ID, controller) ?? [])
+  return own.map((group) => join(dirname(group), name))
+}
+
+function topGroup(): string {
+  let top = freezerOf(process.pid, CONTAINER_ID)?.folder
+  if (top === undefined) throw new Error('the helper is in no control group that can be frozen')
+  while (existsSync(join(dirname(top), 'cgroup.procs'))) top = dirname(top)
+  return top
 }
 
 /** Returns the control group of the container whose id matches `id`; null if the process is not in one, as after its end. */

@@ -9,12 +9,12 @@ const CONTAINER_GROUP = /[0-9a-f]{64}/
 
 /** Notices the start of any container without asking the engine: its control group is created before its first process. */
 export class GroupWatch {
-  readonly #root: string
+  readonly #root: () => string
   readonly #watchers: FSWatcher[] = []
   #token: string | null = null
 
-  /** @param root the top folder of a hierarchy of control groups */
-  constructor(root: string) {
+  /** @param root returns the top folder of a hierarchy of control groups, or throws */
+  constructor(root: () => string) {
     this.#root = root
   }
 
@@ -24,7 +24,7 @@ export class GroupWatch {
     await nextTurn()
     await nextTurn()
     try {
-      if (this.#token === null) this.#watch(this.#root)
+      if (this.#token === null) this.#watch(this.#root())
       this.#token ??= randomUUID()
     } catch {
       this.#forget()

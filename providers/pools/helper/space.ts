@@ -73,11 +73,11 @@ interface MountedImage {
   readonly allocation: string
 }
 
+/** One timer serves all pools, because waking up costs more than the look at an idle one. */
+const checks = { all: new Set<ImageGrowth>(), timer: undefined as NodeJS.Timeout | undefined }
+
 /** Grows the image of a mounted pool ahead of its writers. */
 export class ImageGrowth {
-  /** One timer serves all pools, because waking up costs more than the look at an idle one. */
-  static readonly #all = new Set<ImageGrowth>()
-  static #timer: NodeJS.Timeout | undefined
   readonly activity: ImageActivity
   readonly #mounted: MountedImage
   readonly #deviceId: number
@@ -95,9 +95,9 @@ export class ImageGrowth {
     this.#deviceId = statSync(mounted.path).dev
     this.activity = new ImageActivity(mounted)
     this.#deviceBytesAtStart = this.activity.deviceBytes
-    if (ImageGrowth.#all.add(this).size > 1) return
-    ImageGrowth.#timer = setInterval(() => {
-      for (const each of ImageGrowth.#all) each.#check()
+    if (checks.all.add(this).size > 1) return
+    checks.timer = setInterval(() => {
+      for (const each of checks.all) each.#check()
     }, CHECK_EVERY_MS)
   }
 
@@ -132,8 +132,8 @@ export class ImageGrowth {
   }
 
   async stop(): Promise<void> {
-    ImageGrowth.#all.delete(this)
-    if (ImageGrowth.#all.size === 0) clearInterval(ImageGrowth.#timer)
+    checks.all.delete(this)
+    if (checks.all.size === 0) clearInterval(checks.timer)
     this.activity.close()
     await this.#growing
   }

@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import { getSystemErrorMessage, getSystemErrorName } from 'node:util'
 import { Worker } from 'node:worker_threads'
+import { Semaphore } from '../../../runtime/semaphore.ts'
 
 /** A thread takes about 9 MB. */
 const THREADS_MAX = 4
@@ -54,21 +55,15 @@ interface SystemCall {
 export type Thread = (call: SystemCall) => Promise<Buffer>
 
 const idle = new Map<Worker, NodeJS.Timeout>()
-const waiting: (() => void)[] = []
-let lent = 0
+const loans = new Semaphore(THREADS_MAX)
 
 /** Lends a running thread to `work`, which makes one call at a time and must not borrow another thread. */
-export async function withThread<T>(work: (thread: Thread) => Promise<T>): Promise<T> {
-  if (lent < THREADS_MAX) lent++
-  else await new Promise<void>((resolve) => waiting.push(resolve))
-  try {
+export function withThread<T>(work: (thread: Thread) => Promise<T>): Promise<T> {
+  const lend = async (): Promise<T> => {
     const worker = await idleWorker()
     return await work((call) => callIn(worker, call)).finally(() => release(worker))
-  } finally {
-    const next = waiting.shift()
-    if (next === undefined) lent--
-    else next()
   }
+  return loans.run(lend, new AbortController().signal)
 }
 
 /** Makes one call in a thread that it borrows for that. */
