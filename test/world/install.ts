@@ -12,6 +12,7 @@ import { adaptModules } from './node/loader.ts'
 import { replaceSockets } from './node/net.ts'
 import { replaceProcess } from './node/process.ts'
 import { replaceRandomness } from './node/randomness.ts'
+import { replaceThreads } from './node/threads.ts'
 import { replaceTime } from './node/time.ts'
 import { replaceTls } from './node/tls.ts'
 import { replaceCompression } from './node/zlib.ts'
@@ -29,6 +30,7 @@ replaceTls()
 replacePrograms()
 replaceExecutable()
 replaceForeignCalls()
+replaceThreads()
 replaceCompression()
 watchForEscapes()
 syncBuiltinESMExports()

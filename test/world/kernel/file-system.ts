@@ -1,9 +1,14 @@
+import type { OpenFile } from './files.ts'
 import type { Listener } from './network.ts'
-import type { Program } from './process.ts'
+import type { Process, Program } from './process.ts'
+import { fileError } from './system-error.ts'
 
 /** Without a sync, ext4 commits its journal after this time, and Linux writes the content of files back after the other. */
 const COMMIT_MS = 5_000
 const WRITE_BACK_MS = 30_000
+const BTRFS_COMMIT_MS = 30_000
+/** The number of the top folder of each subvolume. */
+const BTRFS_TOP = 256
 export const BLOCK_BYTES = 4096
 const EMPTY = Buffer.alloc(0)
 
@@ -42,7 +47,7 @@ export class Inode {
   /** Gives the content of a file below /proc at each read. */
   generate: (() => string) | null = null
   size = 0
-  /** It may be longer than `size`, so that appending is cheap. */
+  /** It may be longer than `size`, so that appending is cheap. After `allocate` it is shorter. */
   bytes: Buffer = EMPTY
 
   constructor(fileSystem: FileSystem, kind: Kind, number: number, mode: number) {
@@ -75,9 +80,11 @@ export class FileSystem {
   readonly root: Inode
   readonly wallMs: () => number
   bytesMax: number
+  /** The number of the newest inode. */
+  protected lastNumber: number
   readonly #nowMs: () => number
+  readonly #commitMs: number
   #usedBytes = 0
-  #inodes = 1
   #journal: Undo[] = []
   readonly #dirty = new Map<Inode, Undo[]>()
 
@@ -87,6 +94,8 @@ export class FileSystem {
     this.bytesMax = options.bytesMax
     this.wallMs = () => clocks.wallMs()
     this.#nowMs = () => clocks.nowMs()
+    this.#commitMs = this.type === 'btrfs' ? BTRFS_COMMIT_MS : COMMIT_MS
+    this.lastNumber = this.type === 'btrfs' ? BTRFS_TOP - 1 : 1
     this.root = this.newInode('directory', 0o755)
     this.root.links = 1
   }
@@ -100,7 +109,7 @@ export class FileSystem {
   }
 
   newInode(kind: Kind, mode: number): Inode {
-    return new Inode(this, kind, ++this.#inodes, mode)
+    return new Inode(this, kind, ++this.lastNumber, mode)
   }
 
   /** Gives names in directories another inode, or none. A power cut takes back all of one call, or nothing. */
@@ -109,7 +118,7 @@ export class FileSystem {
   ): void {
     const before = changes.map(([directory, name]) => [directory, name, directory.entries.get(name)] as const)
     for (const change of changes) this.#setEntry(...change)
-    this.#remember(this.#journal, COMMIT_MS, () => {
+    this.#remember(this.#journal, this.#commitMs, () => {
       for (const change of before.reverse()) this.#setEntry(...change)
     })
     for (const [directory, name] of changes) {
@@ -133,6 +142,31 @@ export class FileSystem {
     return true
   }
 
+  /** Lets a file take at least this much room, and no memory: a read finds only its former content. False if the disk is too full. */
+  allocate(file: Inode, size: number): boolean {
+    const moreBytes = Math.max(0, blocksOf(size) - blocksOf(file.size))
+    if (moreBytes > this.freeBytes) return false
+    if (file.links > 0) this.#usedBytes += moreBytes
+    file.bytes = Buffer.from(file.content)
+    file.size = Math.max(file.size, size)
+    return true
+  }
+
+  /** Changes the mode, the owner, the times or the attributes of an inode. A power cut never takes that back. */
+  change(inode: Inode, fields: Partial<Inode>): void {
+    Object.assign(inode, fields, { changedMs: this.wallMs() })
+  }
+
+  /** The device and the path within the file system, which /proc/self/mountinfo shows for a mount of this inode. */
+  originOf(inode: Inode): string {
+    return `0:${this.device} ${pathTo(inode, this.root) || '/'}`
+  }
+
+  /** Answers an `ioctl` by changing its argument. */
+  control(_process: Process, _file: OpenFile, _request: number, _argument: Buffer): void {
+    throw fileError('ENOTTY', 'ioctl')
+  }
+
   /** Makes all names durable, and the content of this file, or of all. */
   sync(file?: Inode): void {
     this.#journal = []
@@ -147,8 +181,9 @@ export class FileSystem {
       for (const { undo } of recent.reverse().slice(0, howMany(recent.length))) undo()
     }
     for (const undos of this.#dirty.values()) lose(undos, WRITE_BACK_MS)
-    lose(this.#journal, COMMIT_MS)
-    this.sync()
+    lose(this.#journal, this.#commitMs)
+    this.#journal = []
+    this.#dirty.clear()
   }
 
   #setEntry(directory: Inode, name: string, inode: Inode | undefined): void {
@@ -174,6 +209,15 @@ export class FileSystem {
     while (undos[0] !== undefined && atMs - undos[0].atMs >= ageMsMax) undos.shift()
     undos.push({ atMs, undo })
   }
+}
+
+function pathTo(wanted: Inode, from: Inode): string | undefined {
+  if (from === wanted) return ''
+  for (const [name, inode] of from.entries) {
+    const rest = pathTo(wanted, inode)
+    if (rest !== undefined) return `/${name}${rest}`
+  }
+  return undefined
 }
 
 /** The bytes that a file of this size takes. */

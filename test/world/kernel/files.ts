@@ -139,7 +139,7 @@ export class Files {
     const { uid } = this.user
     if (uid !== 0 && (uid !== inode.uid || (fields.uid ?? uid) !== uid))
       throw fileError('EPERM', syscall, path)
-    Object.assign(inode, fields, { changedMs: inode.fileSystem.wallMs() })
+    inode.fileSystem.change(inode, fields)
   }
 
   /** Opens a file, and returns its descriptor. */

@@ -26,8 +26,11 @@ export class Host {
   /** A machine beside the cluster, which a cut spares unless it is named. */
   readonly isVisitor: boolean
   readonly disk: FileSystem
-  /** By mount point, its path and what is mounted there. A boot empties it. */
-  readonly mounted = new Map<Inode, { readonly path: string; readonly root: Inode }>()
+  /** By mount point, its path, what is mounted there, and the `originOf` that. A boot empties it. */
+  readonly mounted = new Map<
+    Inode,
+    { readonly path: string; readonly root: Inode; readonly origin: string }
+  >()
   readonly mounts: Mounts
   /** The files as root sees them. */
   readonly files: Files
@@ -148,11 +151,16 @@ export class Host {
   }
 
   newFileSystem(type: FileSystem['type'], bytesMax: number): FileSystem {
-    return new FileSystem({ type, bytesMax, device: ++this.#devices }, this)
+    return new FileSystem({ type, bytesMax, device: this.newDevice() }, this)
+  }
+
+  /** Returns a device number that no file system of this host has. */
+  newDevice(): number {
+    return ++this.#devices
   }
 
   mount(path: string, root: Inode): void {
-    this.mounted.set(this.files.find(path, 'mount'), { path, root })
+    this.mounted.set(this.files.find(path, 'mount'), { path, root, origin: root.fileSystem.originOf(root) })
   }
 
   /** Makes a folder and those above it, as root. */
@@ -269,10 +277,11 @@ export class Host {
   }
 
   #mountTable(): string {
-    return [{ path: '/', root: this.disk.root }, ...this.mounted.values()]
-      .map(({ path, root: { fileSystem } }, index) => {
+    const { root } = this.disk
+    return [{ path: '/', root, origin: this.disk.originOf(root) }, ...this.mounted.values()]
+      .map(({ path, root: { fileSystem }, origin }, index) => {
         const source = fileSystem.type === 'tmpfs' ? 'tmpfs' : `/dev/vda${fileSystem.device}`
-        return `${index + 1} 1 0:${fileSystem.device} / ${path} rw - ${fileSystem.type} ${source} rw\n`
+        return `${index + 1} 1 ${origin} ${path} rw - ${fileSystem.type} ${source} rw\n`
       })
       .join('')
   }

@@ -26,6 +26,8 @@ export interface ProcessOptions {
 /** A control group. Only the processes of containers have one. */
 export interface Group {
   add(process: Process): void
+  /** Takes a process out, so that it is neither frozen nor killed with the group. */
+  release(process: Process): void
 }
 
 /** How a process has ended. */

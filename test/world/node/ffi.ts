@@ -1,3 +1,4 @@
+import { constants as fileConstants } from 'node:fs'
 import { constants } from 'node:os'
 import type { Inode } from '../kernel/file-system.ts'
 import type { Process } from '../kernel/process.ts'
@@ -5,6 +6,7 @@ import { fileError } from '../kernel/system-error.ts'
 import { type Replacement, refusals, replace } from './replace.ts'
 
 const SEEK_HOLE = 4
+const F_SETPIPE_SZ = 1031
 const ERRNO = Symbol('errno')
 
 /** The text of a C string. */
@@ -34,8 +36,28 @@ function change(process: Process, path: Buffer, fields: (inode: Inode) => Partia
   return 0
 }
 
+/** A pipe is a file without a name. It suits only a reader that begins when the writer is done. */
+function openPipe({ files }: Process, ends: Buffer): 0 {
+  const path = '/dev/pipe'
+  ends.writeInt32LE(files.open(path, fileConstants.O_CREAT | fileConstants.O_WRONLY, 0o600), 4)
+  ends.writeInt32LE(files.open(path, fileConstants.O_RDONLY, 0), 0)
+  files.remove(path, 'unlink')
+  return 0
+}
+
 /** The functions of the C library that the world has. */
 const LIBC: Readonly<Record<string, Replacement>> = {
+  __errno_location: () => 0n,
+  open: orElse(-1, ({ files }, path: Buffer, flags: number) => files.open(textOf(path, 'utf8'), flags, 0)),
+  close: orElse(-1, ({ files }, descriptor: number) => files.close(descriptor) ?? 0),
+  syncfs: ({ files }, descriptor: number) => files.opened(descriptor, 'syncfs').inode.fileSystem.sync() ?? 0,
+  ioctl: orElse(-1, (process, descriptor: number, request: bigint, argument: Buffer) => {
+    const file = process.files.opened(descriptor, 'ioctl')
+    return file.inode.fileSystem.control(process, file, Number(request), argument) ?? 0
+  }),
+  pipe2: openPipe,
+  fcntl: ({ host }, _descriptor: number, command: number, bytes: number) =>
+    command === F_SETPIPE_SZ ? bytes : host.world.refuse(`fcntl with ${command}`),
   llistxattr: orElse(-1n, (process, path: Buffer, into: Buffer) => {
     const names = Object.keys(inodeAt(process, path).attributes)
     return BigInt(into.write(names.map((name) => `${name}\0`).join(''), 'latin1'))

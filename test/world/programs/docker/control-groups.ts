@@ -60,9 +60,13 @@ export class ControlGroup {
     for (const group of this.#line()) if (group.#isFrozen) process.hold(group, true)
     this.#host.writeFile(`/proc/${process.pid}/cgroup`, `0::${this.path}\n`)
     process.atEnd.add(() => {
-      this.#own.delete(process)
+      this.release(process)
       removeTree(this.#host.files, `/proc/${process.pid}`)
     })
+  }
+
+  release(process: Process): void {
+    this.#own.delete(process)
   }
 
   freeze(isFrozen: boolean): void {

@@ -79,28 +79,30 @@ export class ContainerMounts implements Mounts {
 
   /** The text of /proc/self/mountinfo. */
   table(): string {
-    const inherited = [...this.#host.mounted, ...this.#atStart].flatMap(([point, { path, root }]) =>
+    const inherited = [...this.#host.mounted, ...this.#atStart].flatMap(([point, { path, root, origin }]) =>
       this.list
         .filter(
           ({ source }) =>
             this.on(point) === root && source !== '' && source !== path && isWithin(path, source),
         )
         .map(({ source, target }) => ({
-          source: '/',
+          origin,
           target: join(target, relative(source, path)),
           root,
           isReadOnly: false,
+          propagation: '',
         })),
     )
     // Linux would show the new name of a source that was renamed. The product only looks for a change.
-    const own = this.list.map((mount) =>
-      mount.source === '' || lookAt(this.#host.files, mount.source) === mount.root
-        ? mount
-        : { ...mount, source: `${mount.source}//deleted` },
-    )
-    const lines = [...own, ...inherited].map(({ source, target, root: { fileSystem }, isReadOnly }) => {
-      const { type, device } = fileSystem
-      return `1 0:${device} ${source || '/'} ${target} ${isReadOnly ? 'ro' : 'rw'} - ${type} /dev/vda${device} rw\n`
+    const own = this.list.map(({ source, ...mount }) => {
+      const isThere = source === '' || lookAt(this.#host.files, source) === mount.root
+      const path = isThere ? source || '/' : `${source}//deleted`
+      return { ...mount, origin: `0:${mount.root.fileSystem.device} ${path}` }
+    })
+    const lines = [...own, ...inherited].map(({ origin, target, root, isReadOnly, propagation }) => {
+      const { type, device } = root.fileSystem
+      const peers = /shared/.test(propagation) ? ' shared:1' : /slave/.test(propagation) ? ' master:1' : ''
+      return `1 ${origin} ${target} ${isReadOnly ? 'ro' : 'rw'}${peers} - ${type} /dev/vda${device} rw\n`
     })
     return [...new Set(lines)].map((line, at) => `${at + 1} ${line}`).join('')
   }

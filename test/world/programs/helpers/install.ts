@@ -12,6 +12,7 @@ import { runTask } from '../../../../providers/restic/helper/tasks.ts'
 import { BACKUPS_ARGUMENT } from '../../../../providers/restic/invocation.ts'
 import type { Host } from '../../kernel/host.ts'
 import type { Program } from '../../kernel/process.ts'
+import { installPoolTools } from '../pools/install.ts'
 import { installFileTools } from './file-tools.ts'
 import { addFragments, installShell } from './shell.ts'
 import { tar } from './tar.ts'
@@ -44,5 +45,6 @@ export function installHelperTools(host: Host): void {
     run: async () => (await once(spawn('du', ['-skx', '/data'], { stdio: 'inherit' }), 'close'))[0],
   })
   installFileTools(host)
+  installPoolTools(host)
   host.install('/usr/bin/tar', tar)
 }
