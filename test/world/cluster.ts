@@ -1,3 +1,4 @@
+import { IMAGE } from '../../agent/features/traefik/setup/static-config.ts'
 import { type HttpResponse, httpRequest } from '../../runtime/http-request.ts'
 import { until } from '../until.ts'
 import type { Finished, Host } from './kernel/host.ts'
@@ -9,7 +10,9 @@ import { installConstellation } from './programs/constellation.ts'
 import { DOCKER_GID } from './programs/docker/daemon.ts'
 import { installDocker } from './programs/docker/docker.ts'
 import { registryOf } from './programs/docker/registry.ts'
+import { installDockerCommand } from './programs/docker-command.ts'
 import { Systemd, type Unit } from './programs/systemd.ts'
+import { TRAEFIK } from './programs/traefik/traefik.ts'
 
 const API = 'http://127.0.0.1:8500'
 const REQUEST = { timeoutMs: 30_000, bytesMax: 1 << 26 }
@@ -31,6 +34,7 @@ export class Server {
     if (docker) {
       addGroup(this.host, 'docker', DOCKER_GID)
       installDocker(this.host, this.systemd)
+      installDockerCommand(this.host)
       installCompose(this.host)
     }
     this.host.boot()
@@ -68,7 +72,7 @@ export interface ClusterOptions {
   readonly hosts?: number
   /** For `init` and `join`. */
   readonly flags?: readonly string[]
-  /** The hosts have Docker and run projects, and the registry has the image `APP`. */
+  /** The hosts have Docker and run projects, and the registry has the image `APP`. They can then take the flag `--traefik`. */
   readonly projects?: boolean
 }
 
@@ -78,7 +82,10 @@ export async function foundCluster(
   { hosts = 3, flags: given = [], projects = false }: ClusterOptions = {},
 ): Promise<Server[]> {
   const flags = projects ? ['--projects', ...given] : given
-  if (projects) registryOf(world).push(APP, APPLICATION)
+  if (projects) {
+    registryOf(world).push(APP, APPLICATION)
+    registryOf(world).push(IMAGE, TRAEFIK)
+  }
   const servers = Array.from(
     { length: hosts },
     (_, index) => new Server(world, `n${index + 1}`, { docker: projects }),

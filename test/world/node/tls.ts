@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import tls from 'node:tls'
 import type { Process } from '../kernel/process.ts'
 import { replace } from './replace.ts'
+import { connectUnverified } from './unverified-tls.ts'
 
 interface Options {
   readonly socket?: Socket
@@ -30,8 +31,10 @@ function compareKeys(
 /** Replaces TLS with a pre-shared key, which the sockets of the mesh use, by a plain connection between holders of the key. */
 export function replaceTls(): void {
   replace(tls, {
-    connect(process, options: Options, connected?: () => void) {
-      const socket = options.socket ?? process.host.world.refuse('TLS with certificates')
+    connect(process, ...args: [Options, (() => void)?]) {
+      const [options, connected] = args
+      const { socket } = options
+      if (socket === undefined) return connectUnverified(process, args)
       compareKeys(process, socket, options, (error) =>
         error === null ? connected?.() : socket.destroy(error),
       )
