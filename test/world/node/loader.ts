@@ -5,8 +5,9 @@ import { OF_EACH_PROCESS } from './state.ts'
 
 const CHECKOUT = new URL('../../../', import.meta.url).href
 const PRODUCT = /^(agent|consensus|discovery|providers|runtime)\/.*\.ts$/
-/** Libraries that would leave the world through code of their own, and what takes their place. */
+/** Libraries that would leave the world through code of their own or slow it down, and what takes their place. */
 const SUBSTITUTES: Readonly<Record<string, string>> = {
+  'async-hook-domain': new URL('./domain.ts', import.meta.url).href,
   'classic-level': new URL('./level.ts', import.meta.url).href,
 }
 /** The bug of this run, if `bugs.test.ts` has started it. */
