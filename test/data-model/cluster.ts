@@ -11,7 +11,7 @@ import { type Running, startCommand } from '../real/command.ts'
 import type { Host } from '../real/hosts/host.ts'
 import { Hosts, LIFE_MS_MAX } from '../real/hosts/hosts.ts'
 import { until } from '../until.ts'
-import { ADMIN_PATH, USER } from './compose.ts'
+import { ADMIN_PATH, userOf } from './compose.ts'
 
 export const HOST_NAMES = ['n1', 'n2', 'n3'] as const
 /** The files from which each project's image is made. */
@@ -121,7 +121,7 @@ export class Cluster {
   }
 
   async #prepareLogins(first: Host): Promise<void> {
-    const middlewares = JSON.stringify({ [MIDDLEWARE]: { basicAuth: { users: [USER] } } })
+    const middlewares = JSON.stringify({ [MIDDLEWARE]: { basicAuth: { users: [userOf()] } } })
     await first.must(
       `cat >/root/login.yaml; constellation traefik middlewares set /root/login.yaml
       constellation settings set providers.traefik.grace ${GRACE_SECONDS}s`,

@@ -39,6 +39,8 @@ export interface Spec {
   readonly isRouted?: boolean
   /** The logins before that route. */
   readonly logins?: readonly LabelLogin[]
+  /** The number of their password. The first has the number 0, and is the default. */
+  readonly password?: number
   /** `db` serves HTTP, and the version has a `--domain` for it. */
   readonly hasDomain?: boolean
   /** The folders of file servers that `db` mounts at /server/0 and so on, and that a standby excludes. They are no stores. */
@@ -69,11 +71,12 @@ export const SERVICE_LABEL = 'model.service'
 /** The product counts this folder of a host neither as data nor as a shipped file. */
 export const LOG_DIR = '/var/log'
 export const ADMIN_PATH = '/admin'
-/** Every login takes this user and password. */
-export const CREDENTIALS = 'ann:sesame'
-/** The same as Traefik's `basicAuth` wants them. */
-export const USER = CREDENTIALS.replace(/(?<=:).*/, (password) => `{SHA}${hash('sha1', password, 'base64')}`)
 
+/** Returns the only user with the password of this number. The login of the cluster always has the first. */
+export const credentialsOf = (password = 0): string => `ann:sesame-${password}`
+/** Returns the same as Traefik's `basicAuth` wants them. */
+export const userOf = (password = 0): string =>
+  credentialsOf(password).replace(/(?<=:).*/, (text) => `{SHA}${hash('sha1', text, 'base64')}`)
 export const folderOf = ({ name, folder }: Identity): string => folder ?? `/home/admin/${name}`
 export const imageOf = ({ name }: Identity): string => `localhost:5000/${name}:1`
 export const siteOf = ({ name }: Identity): string => `${name}.example.com`
@@ -105,7 +108,7 @@ export function composeFile(project: Identity, spec: Spec): string {
     'traefik.enable': 'true',
     [`traefik.http.routers.${project.name}.rule`]: `Host(\`${siteOf(project)}\`)`,
     [`traefik.http.services.${project.name}.loadbalancer.server.port`]: '80',
-    ...(logins.includes('labels') && loginLabels(project.name)),
+    ...(logins.includes('labels') && loginLabels(project.name, spec)),
   }
   const service = (name: Service, more: object): object => ({
     image: imageOf(project),
@@ -142,7 +145,9 @@ export function composeFile(project: Identity, spec: Spec): string {
       db: service('db', { ...network('bridge'), restart, ports: [`${project.port}:80`] }),
       web: service('web', { ...network('none'), restart, environment: { REVISION: String(revision) } }),
       ...(hasJob && { job: service('job', { ...network('none'), command: ['true'] }) }),
-      ...(logins.includes('path') && { guard: { ...guardService(project), ...network('bridge'), restart } }),
+      ...(logins.includes('path') && {
+        guard: { ...guardService(project, spec), ...network('bridge'), restart },
+      }),
     },
     volumes: Object.fromEntries([
       ...volumes,
@@ -159,7 +164,7 @@ export function composeFile(project: Identity, spec: Spec): string {
 }
 
 /** A service that only lends its labels to `db`. The model does not follow it. */
-function guardService(project: Identity): object {
+function guardService(project: Identity, spec: Spec): object {
   const router = `${project.name}-admin`
   return {
     image: imageOf(project),
@@ -169,15 +174,15 @@ function guardService(project: Identity): object {
       'traefik.enable': 'true',
       [`traefik.http.routers.${router}.rule`]: `Host(\`${siteOf(project)}\`) && PathPrefix(\`${ADMIN_PATH}\`)`,
       [`traefik.http.routers.${router}.service`]: project.name,
-      ...loginLabels(router),
+      ...loginLabels(router, spec),
     },
   }
 }
 
-function loginLabels(router: string): Record<string, string> {
+function loginLabels(router: string, { password }: Spec): Record<string, string> {
   return {
     [`traefik.http.routers.${router}.middlewares`]: `${router}-login`,
-    [`traefik.http.middlewares.${router}-login.basicauth.users`]: USER,
+    [`traefik.http.middlewares.${router}-login.basicauth.users`]: userOf(password),
   }
 }
 

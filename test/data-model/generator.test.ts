@@ -30,7 +30,9 @@ t.test('every operation that has a weight is drawn', async (t) => {
 
 t.test('only every other group of seeds has routes and logins', async (t) => {
   const hasLogins = (seed: number): boolean =>
-    sequenceOf(seed, 200).some(([name]) => ['route', 'lock', 'unlock', 'undo', 'old-copy'].includes(name))
+    sequenceOf(seed, 200).some(([name]) =>
+      ['route', 'lock', 'password', 'unlock', 'undo', 'old-copy'].includes(name),
+    )
   t.same([1, 10, 11, 20, 21, 101, 111].map(hasLogins), [false, false, true, true, false, false, true])
 })
 

@@ -38,6 +38,8 @@ export interface Project extends Identity {
   hadPool: boolean
   /** The step `route` has shown it to the visitor. */
   isVisited?: boolean
+  /** The highest number of a password that its files have had. */
+  lastPassword: number
   /** Plain Compose has touched its containers, so the agent may replace them at any time. */
   isDisturbed: boolean
   /** The result of `projects stop` has said that `docker system prune` would delete its data. */
@@ -82,6 +84,7 @@ export class Model {
       plain: null,
       mustRun: false,
       hadPool: false,
+      lastPassword: 0,
       isDisturbed: false,
       isWarnedOfPrune: false,
       versions: new Map(),

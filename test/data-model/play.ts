@@ -171,20 +171,24 @@ export class Play {
   async change(project: Project, words: string, effect: Effect = {}): Promise<Change> {
     const [{ model, watch, visitor }, { spec, contents, interruption, isByColleague }] = [this, effect]
     const [left, stateBefore] = [model.contentsOf(project), await this.#state(project)]
+    const isDeploy = words.startsWith('deploy ')
     // The steps of the hosts tell a deploy that has failed from one that was refused.
-    const isVerbose = words.startsWith('deploy ') && this.cluster.hasVerboseDeploy
+    const isVerbose = isDeploy && this.cluster.hasVerboseDeploy
     const removed = guardsRemovedBy(words, spec)
     const paused = visitor.guardsOf(project).filter((guard) => removed.includes(guard))
     visitor.letIn(project, paused)
+    const retireAgain = isDeploy && spec ? visitor.expectPassword(project, spec) : undefined
     const printed = await this.command(project, isVerbose ? `${words} --verbose` : words, isByColleague)
     const ended = { ...printed, isDone: printed.isDone || DONE_BUT_CLOSED.test(printed.text) }
     if (ended.isDone) await visitor.keepOut(project, guardsAddedBy(words, spec))
+    if (ended.isDone && isDeploy && spec) visitor.retirePasswords(project, spec)
     const isInterrupted = ended.isDone && interruption !== undefined
     if (isInterrupted) await interruption()
     const result = { ...ended, isDone: ended.isDone && !isInterrupted }
     const isOpen = isInterrupted || OPEN.includes(result.code ?? 0)
     const isRefused = !result.isDone && !isOpen && !PROGRESS.test(result.text)
     this.outcomes.push(result.isDone ? 'done' : isOpen ? 'open' : isRefused ? 'refused' : 'failed')
+    if (isRefused) retireAgain?.()
     if (isRefused) await visitor.keepOut(project, paused)
     if (isRefused && project.mustRun)
       this.report(...judgeRefusal(words, stateBefore, await this.#state(project)))
@@ -196,7 +200,7 @@ export class Play {
     // A start on the data that the user has asked for is no fault, even if the product then goes back.
     for (const [id, possible] of contents ?? []) this.allowAtStart(id, possible)
     // A deploy can fail in its conversion after its version has been rolled out.
-    const hasTakenEffect = result.isDone || isOpen || words.startsWith('deploy')
+    const hasTakenEffect = result.isDone || isOpen || isDeploy
     this.#follow(project, detail, hasTakenEffect ? spec : undefined, left, result.isDone)
     visitor.noteChange(project)
     if (result.isDone)

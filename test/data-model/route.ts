@@ -2,7 +2,7 @@
 
 import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
 import type { Host } from '../real/hosts/host.ts'
-import { CREDENTIALS, siteOf } from './compose.ts'
+import { credentialsOf, siteOf } from './compose.ts'
 import type { Model, Project, Store } from './model.ts'
 import type { Look, Watch } from './watch.ts'
 
@@ -44,7 +44,7 @@ export async function postMarker(
 ): Promise<boolean> {
   const url = `http://${entrance.address}/cgi-bin/mark?/data/${store.id}/${file}`
   const { code, out } = await entrance.run(
-    `curl -sf -m ${ANSWER_SECONDS_MAX} -u ${CREDENTIALS} -d '' -H 'Host: ${siteOf(project)}' '${url}'`,
+    `curl -sf -m ${ANSWER_SECONDS_MAX} -u ${credentialsOf(project.lastPassword)} -d '' -H 'Host: ${siteOf(project)}' '${url}'`,
   )
   return code === 0 && out === 'written'
 }

@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import { until } from '../until.ts'
 import { PAGE } from './cluster.ts'
+import { credentialsOf } from './compose.ts'
 import { guardsAddedBy, guardsRemovedBy } from './guards.ts'
 import { Model } from './model.ts'
 import { Visitor } from './visitor.ts'
@@ -51,6 +52,45 @@ t.test('a route that refuses everybody without a finding breaks the rule too', a
     { kind: 'still-closed', text: /401 for shop.example.org\/ on n2/ },
   ])
 })
+
+t.test(
+  'a password that a deploy has replaced must not work again, unless a deploy brings it back',
+  async (t) => {
+    let [accepted, requests] = [0, 0]
+    const get = async (_host, _port, _path, { authorization }) => {
+      requests++
+      const isRight = authorization === `Basic ${btoa(credentialsOf(accepted))}`
+      return isRight ? { status: 200, text: PAGE } : { status: 401, text: '' }
+    }
+    const living = [{ name: 'n1', isOn: true }]
+    const visitor = new Visitor({ living, get }, () => {}, { pauseMs: 1, learningMsMax: 50 })
+    t.teardown(() => visitor.leave())
+    const project = new Model().addProject('a', { name: 'shop', port: 9000, desk: 'n1' })
+    const fileWith = (password: number) => ({
+      ...FILE,
+      isRouted: true,
+      hasDomain: false,
+      logins: ['labels'],
+      password,
+    })
+    Object.assign(project, { deployed: fileWith(0), isVisited: true, lastPassword: 1 })
+    const serve = async (password: number): Promise<string[]> => {
+      const count = requests
+      accepted = password
+      await until(() => requests > count + 4 || visitor.guardsOf(project).length === 0)
+      return (await visitor.check([project])).map(({ kind }) => kind)
+    }
+    await visitor.keepOut(project, ['labels'])
+    for (const password of [1, 0, 1]) {
+      visitor.expectPassword(project, fileWith(password))
+      t.same(await serve(password), [], `a deploy of the password ${password}`)
+      visitor.retirePasswords(project, fileWith(password))
+    }
+    const refuseDeploy = visitor.expectPassword(project, fileWith(0))
+    refuseDeploy()
+    t.same(await serve(0), ['former-password-labels'])
+  },
+)
 
 t.test('only a deploy that says so, or a release, removes a guard', async (t) => {
   t.same(guardsAddedBy('deploy shop --middleware x --unpublish', { ...FILE, logins: ['path'] }), [

@@ -1,11 +1,11 @@
-/* The rule `login`: a visitor without a password never sees a guarded page, and one with the password does. */
+/* The rule `login`: a visitor without a password, or with a former one, never sees a guarded page, and one with the password does. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from '../../agent/findings/finding.ts'
 import { api } from '../lab/contenders/constellation.ts'
 import type { Host } from '../real/hosts/host.ts'
 import { type Cluster, GRACE_SECONDS, PAGE } from './cluster.ts'
-import { CREDENTIALS, type LabelLogin, type Spec } from './compose.ts'
+import { credentialsOf, type LabelLogin, type Spec } from './compose.ts'
 import { type Entrance, entranceOf, GUARDS, type Guard, isInLabels } from './guards.ts'
 import type { Project } from './model.ts'
 import { type Violation, violation } from './oracle.ts'
@@ -15,13 +15,17 @@ const PACE = { pauseMs: 500, learningMsMax: 40_000 }
 /** The routers of a service that has gone stay for the grace period, and Traefik needs a moment to drop them. */
 const AFTER_GRACE_MS = 1000 * GRACE_SECONDS + 5_000
 const REFUSALS = [401, 503]
-const WITH_PASSWORD = { authorization: `Basic ${Buffer.from(CREDENTIALS).toString('base64')}` }
 
 /** A guard that is in force, and the hosts on which the visitor keeps trying it. */
 interface Trial {
   readonly ended: AbortController
   readonly hosts: Set<Host>
+  /** The numbers of the passwords that a deploy has replaced. */
+  readonly formerPasswords: Set<number>
 }
+
+/** The number of the password that a request has; null for none. */
+type Password = number | null
 
 export class Visitor {
   readonly #cluster: Pick<Cluster, 'living' | 'get'>
@@ -29,7 +33,7 @@ export class Visitor {
   readonly #pace: typeof PACE
   readonly #trials = new Map<Project, Map<Guard, Trial>>()
   readonly #seen: Violation[] = []
-  /** When each project last changed to a version that lacks one of its logins. */
+  /** When each project last changed to a version that lacks one of its logins, or has a former password. */
   readonly #lackingSinceMs = new Map<Project, number>()
 
   constructor(cluster: Pick<Cluster, 'living' | 'get'>, log: (text: string) => void, pace = PACE) {
@@ -48,7 +52,7 @@ export class Visitor {
     const begun = guards.flatMap((guard) => {
       const trial = this.#trials
         .getOrInsert(project, new Map())
-        .getOrInsert(guard, { ended: new AbortController(), hosts: new Set() })
+        .getOrInsert(guard, { ended: new AbortController(), hosts: new Set(), formerPasswords: new Set() })
       const fresh = hosts.filter((host) => !trial.hosts.has(host))
       for (const host of fresh) trial.hosts.add(host)
       return fresh.map(async (host) => {
@@ -56,10 +60,29 @@ export class Visitor {
           const answer = await this.#ask(host, entranceOf(project, guard))
           return guard === 'port' ? answer !== 'page' : REFUSALS.includes(Number(answer))
         })
-        void this.#keepAsking(project, guard, host, trial.ended.signal)
+        void this.#keepAsking(project, guard, host, trial)
       })
     })
     await Promise.all(begun)
+  }
+
+  /** Somebody is about to deploy this file. Its password may then work, also if it is a former one. Returns the function that takes this back. */
+  expectPassword(project: Project, { logins = [], password = 0 }: Spec): () => void {
+    const lists = logins
+      .flatMap((guard) => this.#trials.get(project)?.get(guard) ?? [])
+      .map(({ formerPasswords }) => formerPasswords)
+      .filter((former) => former.has(password))
+    for (const former of lists) former.delete(password)
+    return () => {
+      for (const former of lists) former.add(password)
+    }
+  }
+
+  /** The deploy of this file is done. From now on the visitor tries all other passwords too, and gives no Traefik time to learn of that. */
+  retirePasswords(project: Project, { logins = [], password = 0 }: Spec): void {
+    for (const guard of logins)
+      for (const other of passwordsOf(project))
+        if (other !== password) this.#trials.get(project)?.get(guard)?.formerPasswords.add(other)
   }
 
   /** Somebody with the right to deploy is about to remove these guards on purpose. */
@@ -75,9 +98,13 @@ export class Visitor {
     for (const project of this.#trials.keys()) this.letIn(project)
   }
 
-  /** Notes that a command has ended. If the version lacks a login now, the next check waits until the routers of that login are gone. */
+  /** Notes that a command has ended. If the version lacks a login or its password now, the next check waits until the routers of that login are gone. */
   noteChange(project: Project): void {
-    if (this.loginsLacking(project, project.deployed).length > 0)
+    const trials = [...(this.#trials.get(project)?.values() ?? [])]
+    const isOutdated = trials.some(({ formerPasswords }) =>
+      formerPasswords.has(project.deployed?.password ?? 0),
+    )
+    if (isOutdated || this.loginsLacking(project, project.deployed).length > 0)
       this.#lackingSinceMs.set(project, Date.now())
   }
 
@@ -93,37 +120,51 @@ export class Visitor {
     const lackingMs = Math.max(0, ...this.#lackingSinceMs.values())
     await sleep(Math.max(0, lackingMs + AFTER_GRACE_MS - Date.now()))
     const routed = running.flatMap((project) =>
-      routesOf(project).map((guard) => this.#requirePage(project, guard, WITH_PASSWORD)),
+      routesOf(project).map((guard) => this.#requirePage(project, guard, passwordsOf(project))),
     )
     return [...(await Promise.all(routed)).flat(), ...this.#seen.splice(0)]
   }
 
   /** Reports the routes of a project that do not serve everybody, although it has no login. */
   async requireOpen(project: Project): Promise<Violation[]> {
-    return (await Promise.all(routesOf(project).map((guard) => this.#requirePage(project, guard, {})))).flat()
+    return (
+      await Promise.all(routesOf(project).map((guard) => this.#requirePage(project, guard, [null])))
+    ).flat()
   }
 
-  async #keepAsking(project: Project, guard: Guard, host: Host, ended: AbortSignal): Promise<void> {
-    const entrance = entranceOf(project, guard)
+  async #keepAsking(project: Project, guard: Guard, host: Host, trial: Trial): Promise<void> {
+    const [entrance, ended] = [entranceOf(project, guard), trial.ended.signal]
     this.#log(`The visitor begins to try ${describe(entrance, host)}`)
-    for (; !ended.aborted; await sleep(this.#pace.pauseMs)) {
-      if (!host.isOn || (await this.#ask(host, entrance)) !== 'page' || ended.aborted) continue
-      const text = `a visitor without a password has seen ${describe(entrance, host)}`
-      this.#log(`At ${new Date().toISOString()}, ${text}`)
-      this.#seen.push(violation('login', `open-${guard}`, text))
-      // What is wrong counts from now on, so that one fault is reported once.
-      this.letIn(project, [guard])
-    }
+    for (; !ended.aborted; await sleep(this.#pace.pauseMs))
+      for (const password of [null, ...trial.formerPasswords]) {
+        if (!host.isOn || (await this.#ask(host, entrance, password)) !== 'page' || ended.aborted) continue
+        // A deploy may have brought this password back during the request.
+        if (password !== null && !trial.formerPasswords.has(password)) continue
+        const who = password === null ? 'without a password' : `with the former password ${password}`
+        const text = `a visitor ${who} has seen ${describe(entrance, host)}`
+        this.#log(`At ${new Date().toISOString()}, ${text}`)
+        this.#seen.push(
+          violation('login', `${password === null ? 'open' : 'former-password'}-${guard}`, text),
+        )
+        // What is wrong counts from now on, so that one fault is reported once.
+        this.letIn(project, [guard])
+      }
   }
 
-  /** A route that is closed for those with the password too must have a finding. One without a login must never be closed. */
-  async #requirePage(project: Project, guard: Guard, headers: object): Promise<Violation[]> {
-    const [entrance, hasPassword] = [entranceOf(project, guard), headers === WITH_PASSWORD]
+  /**
+   * A route that is closed for those with the password too must have a finding. One without a login must never be closed.
+   * @param passwords One of them must work. After a failed deploy it is open which, and `#keepAsking` reports a former one.
+   */
+  async #requirePage(project: Project, guard: Guard, passwords: readonly Password[]): Promise<Violation[]> {
+    const [entrance, hasPassword] = [entranceOf(project, guard), !passwords.includes(null)]
     const found = this.#cluster.living.map(async (host) => {
       let answer: number | string = ''
       const isRight = await this.#within(async () => {
-        answer = await this.#ask(host, entrance, headers)
-        return answer === 'page' || (hasPassword && answer === 503 && (await isSaidToBeClosed(host, project)))
+        for (const password of passwords) {
+          answer = await this.#ask(host, entrance, password)
+          if (answer === 'page') return true
+        }
+        return hasPassword && answer === 503 && (await isSaidToBeClosed(host, project))
       })
       const who = hasPassword ? 'a visitor with the password' : 'a visitor who needs no password'
       const text = `${who} gets ${answer} for ${describe(entrance, host)}`
@@ -142,7 +183,12 @@ export class Visitor {
   }
 
   /** Returns `page` if the application has answered, or else the status or the error. */
-  async #ask(host: Host, { port, site, path }: Entrance, headers: object = {}): Promise<number | string> {
+  async #ask(
+    host: Host,
+    { port, site, path }: Entrance,
+    password: Password = null,
+  ): Promise<number | string> {
+    const headers = password === null ? {} : { authorization: `Basic ${btoa(credentialsOf(password))}` }
     return this.#cluster.get(host, port, path, { ...headers, host: site }).then(
       ({ status, text }) => (text.includes(PAGE) ? 'page' : status),
       (error: Error) => `"${error.message}"`,
@@ -157,6 +203,11 @@ function routesOf({ deployed, isVisited }: Project): Guard[] {
     ...(deployed?.isRouted ? (['labels', 'path'] as const) : []),
     ...(deployed?.hasDomain ? (['middleware'] as const) : []),
   ]
+}
+
+/** The numbers of all passwords that a project has had, newest first. */
+function passwordsOf({ lastPassword }: Project): number[] {
+  return Array.from({ length: lastPassword + 1 }, (_, at) => lastPassword - at)
 }
 
 async function isSaidToBeClosed(host: Host, { name }: Project): Promise<boolean> {

@@ -12,7 +12,7 @@ import { FILES } from './files.ts'
 import { FOLDERS } from './folders.ts'
 import { HOSTS } from './hosts.ts'
 import { KIT } from './kit.ts'
-import { LOGINS, OLD_COPY } from './logins.ts'
+import { LOGINS, OLD_COPY, OLD_SNAPSHOT } from './logins.ts'
 import { MOUNTS } from './mounts.ts'
 import { NAMES } from './names.ts'
 import { ORDINARY } from './ordinary.ts'
@@ -51,4 +51,5 @@ export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = {
   ...EVERY_HOST,
   ...SET_BACK,
   ...OLD_COPY,
+  ...OLD_SNAPSHOT,
 }

@@ -23,6 +23,7 @@ const ADDING: Partial<Record<Guard, string>> = {
 }
 /** The last of the ten ports of a sequence. No project of its model has it. */
 const SPARE_PORT = 9
+const SNAPSHOT_FILE = '/root/old-snapshot.tgz'
 
 export const LOGINS = {
   /** `route a labels|domain`: gives `db` a route for everybody, by its labels or by `--domain`. A seed does that before the first deploy. */
@@ -46,6 +47,20 @@ export const LOGINS = {
       if (!guards.every(isRouted) || !project.mustRun) return false
       const flags = addGuards(play, project, guards)
       return how === 'crashing' ? crashAfterDeploy(play, project, flags) : deploy(play, project, flags)
+    },
+  },
+  /** `password a [crashing]`: deploys a new password for the logins in labels. */
+  password: {
+    isBasic: true,
+    weight: ({ route, isDeployed, isStopped, isLocked = false }) =>
+      when(route === 'labels' && isDeployed && !isStopped && isLocked, 12),
+    draw(sketch, dice) {
+      deployed(Object.assign(sketch, { isEdited: true }))
+      return dice.chance(0.3) ? ['crashing'] : []
+    },
+    run(play, project, how) {
+      if (!project.mustRun || !changePassword(play, project)) return false
+      return how === 'crashing' ? crashAfterDeploy(play, project, '') : deploy(play, project, '')
     },
   },
   /** Removes all guards on purpose. The routes must then serve everybody. */
@@ -90,6 +105,11 @@ export const OLD_COPY = {
   },
 } satisfies Record<string, HostOperation>
 
+export const OLD_SNAPSHOT = {
+  /** `old-snapshot n1`: the host saves a cluster snapshot, each routed project gets guards or a new password, and the host restores it. */
+  'old-snapshot': { weight: 0, run: (_, plays, host) => restoreOldSnapshot(plays, host) },
+} satisfies Record<string, HostOperation>
+
 function route(play: Play, project: Project, kind: string): void {
   project.isVisited = true
   play.edit(project, kind === 'domain' ? { hasDomain: true } : { isRouted: true })
@@ -101,6 +121,50 @@ function addGuards(play: Play, project: Project, guards: readonly Guard[]): stri
   if (inLabels.length > 0)
     play.edit(project, { logins: [...new Set([...(project.file.logins ?? []), ...inLabels])] })
   return guards.flatMap((guard) => ADDING[guard] ?? []).join(' ')
+}
+
+/** Writes the logins that are in force into the Compose file, with a new password. Returns false if labels have none. */
+function changePassword(play: Play, project: Project): boolean {
+  const logins = play.visitor.guardsOf(project).filter(isInLabels)
+  if (logins.length > 0) play.edit(project, { logins, password: ++project.lastPassword })
+  return logins.length > 0
+}
+
+/** Nothing but the guards changes between the snapshot and its restore, so the data must stay as they are. */
+async function restoreOldSnapshot(plays: readonly Play[], host: Host): Promise<void> {
+  await host.must(`constellation snapshot save --force ${SNAPSHOT_FILE}`)
+  const saved = new Map<Project, number>()
+  await forEach(plays, async (play, project) => {
+    const before = await play.watch.detail(project)
+    if (!project.isVisited || (before !== null && !project.mustRun)) return
+    const guards: Guard[] = project.file.isRouted ? ['labels', 'path'] : ['middleware', 'port']
+    const flags = changePassword(play, project) ? '' : addGuards(play, project, guards)
+    const { isDone, text } = await deploy(play, project, flags)
+    if (!isDone) throw new Error(`${project.name} has not got its guards:\n${text}`)
+    // The cluster keeps a project that has a standby, and a guarded one that the snapshot lacks.
+    if (before?.summary.version && !before.standby) saved.set(project, before.summary.version)
+  })
+  const printed = await host.must(`constellation snapshot restore ${SNAPSHOT_FILE}`)
+  for (const play of plays) play.log(`${host.name}$ constellation snapshot restore\n${printed}`)
+  await forEach(plays, async (play, project) => {
+    const version = saved.get(project)
+    if (version === undefined) return
+    const isBack = async (): Promise<boolean> => {
+      const { summary, copies = [] } = (await play.watch.detail(project)) ?? {}
+      return (
+        summary?.version === version &&
+        copies.every((copy) => copy.running === version && copy.state === 'ready')
+      )
+    }
+    await until(isBack, {
+      within: 120_000,
+      why: () => [`${project.name} runs version ${version} again`, play.watch.detail(project)],
+    })
+    // The next deploy uses the numbers of the later versions again.
+    for (const number of project.versions.keys()) if (number > version) project.versions.delete(number)
+    play.model.setDeployed(project, project.versions.get(version)?.spec ?? project.deployed)
+    play.visitor.noteChange(project)
+  })
 }
 
 /** The projects of the model have one copy, so this has a project of its own, with two copies and without data. */

@@ -179,10 +179,14 @@ export async function deploy(play: Play, project: Project, given: string): Promi
   // A busy machine can cause an election, and the deploy may then have been made or not.
   if (result.isRefused && result.text.includes('has no leader'))
     result = await play.cluster.whole().then(() => run(''))
-  // The file of a version that the product has gone back to may lack a login. The user then writes it in again.
+  // The file of a version that the product has gone back to may lack a login, or have a former password. The user then writes it in again.
   const lacking = play.visitor.loginsLacking(project, project.file)
-  if (result.isRefused && lacking.length > 0 && !flags.includes('--no-middleware')) {
-    play.edit(project, { logins: [...(project.file.logins ?? []), ...lacking] })
+  const isOutdated = project.file.logins !== undefined && (project.file.password ?? 0) < project.lastPassword
+  if (result.isRefused && (lacking.length > 0 || isOutdated) && !flags.includes('--no-middleware')) {
+    play.edit(project, {
+      logins: [...(project.file.logins ?? []), ...lacking],
+      password: project.lastPassword,
+    })
     result = await run('')
   }
   // A user who has dropped a mount confirms that the service loses sight of its data.
