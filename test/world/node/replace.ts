@@ -43,10 +43,12 @@ export function replaceValues(
       enumerable: true,
       get() {
         const process = currentProcess()
-        return process === undefined ? real() : own(process)
+        return process === undefined ? real() : (process.globals.get(own) ?? own(process))
       },
       set(next: unknown) {
-        real = () => next
+        const process = currentProcess()
+        if (process === undefined) real = () => next
+        else process.globals.set(own, next)
       },
     })
   }
