@@ -48,6 +48,8 @@ interface Signalled {
 export class Stops {
   readonly #containers: ReadonlyMap<string, Container>
   readonly #signalled = new Map<string, Signalled>()
+  /** The containers whose end the engine has reported since their last inspection, and whether an inspection has failed since. */
+  readonly #died = new Map<string, { hasFailed: boolean }>()
 
   /** @param containers the caller's picture of the engine, by id */
   constructor(containers: ReadonlyMap<string, Container>) {
@@ -63,13 +65,28 @@ export class Stops {
     this.#signalled.set(id, known)
   }
 
-  /** Forgets the signals of a container that has started anew. */
+  /** Notes that the engine has reported the end of a container. */
+  died(id: string): void {
+    this.#died.set(id, { hasFailed: false })
+  }
+
+  /**
+   * Call it when a container could not be inspected, as while the engine hangs in the unmount of its files. If it has died, it counts
+   * as stopping from now on, because the picture goes on showing it as running.
+   */
+  uninspected(id: string): void {
+    if (this.#died.has(id)) this.#died.set(id, { hasFailed: true })
+  }
+
+  /** Forgets the signals and the end of a container that has started anew. */
   started(id: string): void {
+    this.#died.delete(id)
     this.#signalled.delete(id)
   }
 
   /** Call it when the picture of a container is new. Signals count only for the run that got them. */
   inspected(id: string): void {
+    this.#died.delete(id)
     const [known, container] = [this.#signalled.get(id), this.#containers.get(id)]
     if (known === undefined) return
     known.startedAt ??= container?.startedAt ?? null
@@ -77,9 +94,9 @@ export class Stops {
     if (!isUp || known.startedAt !== container.startedAt) this.#signalled.delete(id)
   }
 
-  /** True if the container was asked to end and its time for that is not over. */
+  /** True if the container was asked to end and its time for that is not over, or if it has ended unseen. */
   has(id: string, nowMs: number): boolean {
-    return this.#untilMs(id) > nowMs
+    return this.#died.get(id)?.hasFailed === true || this.#untilMs(id) > nowMs
   }
 
   /** When `expire` has something to do; Infinity if never. */
@@ -89,7 +106,8 @@ export class Stops {
 
   /** Forgets the containers whose time is over. True if there were any. */
   expire(nowMs: number): boolean {
-    const over = [...this.#signalled.keys()].filter((id) => !this.has(id, nowMs))
+    for (const id of this.#died.keys()) if (!this.#containers.has(id)) this.#died.delete(id)
+    const over = [...this.#signalled.keys()].filter((id) => this.#untilMs(id) <= nowMs)
     for (const id of over) this.#signalled.delete(id)
     return over.length > 0
   }

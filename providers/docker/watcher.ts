@@ -231,6 +231,8 @@ export class DockerWatcher {
     if (action === 'kill') {
       this.#stops.signalled(id, event.signal, now)
       if (this.isStopping(id)) this.#with.onChange()
+    } else if (action === 'die') {
+      this.#stops.died(id)
     } else if (action === 'start') {
       // A dead container counts as stopping until it is inspected, because the picture still shows it running.
       this.#stops.started(id)
@@ -306,6 +308,7 @@ export class DockerWatcher {
           }
         } catch (error) {
           signal.throwIfAborted()
+          this.#stops.uninspected(id)
           failed += 1
           lastError = error
           if (heard.has(id) && !this.#dirty.has(id)) this.#dirty.set(id, lookAgain(timers.now(), true))
