@@ -5,6 +5,7 @@ import type { Process } from '../../kernel/process.ts'
 import { apiServer } from './api.ts'
 import type { Engine } from './engine.ts'
 import { restore, stop } from './life-cycle.ts'
+import { demandKnown } from './requests.ts'
 import { ARCHIVE_ROUTES } from './routes/archives.ts'
 import { CONTAINER_ROUTES } from './routes/containers.ts'
 import { IMAGE_ROUTES } from './routes/images.ts'
@@ -18,7 +19,8 @@ export const SOCKET = '/var/run/docker.sock'
 export const DOCKER_GID = 998
 
 /**
- * The program `dockerd`. It answers once the containers with a restart policy have started, and stops all containers at SIGTERM.
+ * The program `dockerd`. It answers once the containers with a restart policy have started, and stops all containers at SIGTERM
+ * unless /etc/docker/daemon.json has `live-restore`.
  * @param admit is awaited before each call, with its method and path
  */
 export async function runDaemon(
@@ -33,8 +35,9 @@ export async function runDaemon(
     Object.assign(container, { turns: new SerialQueue(), isRemoving: false })
   engine.events.length = 0
   engine.groups.slice('system.slice')
-  engine.networks.restore()
-  const restored = restore(engine)
+  const isLive = hasLiveRestore(process)
+  engine.networks.restore(isLive && [...engine.containers.values()].some(({ isUp }) => isUp))
+  const restored = restore(engine, isLive)
   const routes = {
     ...SYSTEM_ROUTES,
     ...CONTAINER_ROUTES,
@@ -48,8 +51,14 @@ export async function runDaemon(
   listen(process, server)
   await Promise.all([restored, terminated])
   engine.isShuttingDown = true
-  await Promise.all([...engine.containers.values()].map((container) => stop(engine, container)))
+  if (!isLive) await Promise.all([...engine.containers.values()].map((container) => stop(engine, container)))
   return 0
+}
+
+function hasLiveRestore({ files, host }: Process): boolean {
+  const settings = JSON.parse(lookAt(files, '/etc/docker/daemon.json')?.content.toString() ?? '{}')
+  demandKnown(host.world, 'daemon.json', settings, 'live-restore')
+  return settings['live-restore'] === true
 }
 
 /** The socket belongs to systemd and outlives the daemon, so a container that has mounted it also reaches the next daemon. */

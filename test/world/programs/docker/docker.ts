@@ -102,6 +102,11 @@ export class Docker {
     this.#engine.observers.add(hear)
   }
 
+  /** Turns `live-restore` on or off, which holds from the next start of the daemon. */
+  setLiveRestore(isOn: boolean): void {
+    this.host.writeFile('/etc/docker/daemon.json', JSON.stringify({ 'live-restore': isOn }))
+  }
+
   /** Stops the daemon in its tracks, while the containers run on. Returns the function that lets it continue. */
   hang(): () => void {
     const { process } = this.unit

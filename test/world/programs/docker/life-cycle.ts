@@ -95,27 +95,28 @@ export async function remove(
   engine.tell(container, 'destroy')
 }
 
-/** Ends what a former daemon has left running, as an engine without `live-restore` does, and then follows the restart policies. */
-export async function restore(engine: Engine): Promise<void> {
+/**
+ * Takes over what a former daemon has left running, and then follows the restart policies. Without `live-restore`, Docker 20.10 stops
+ * those containers as a user would, so after its crash the ones with `unless-stopped` stay down.
+ */
+export async function restore(engine: Engine, isLive: boolean): Promise<void> {
   const all = [...engine.containers.values()]
   const settle = async (container: Container): Promise<void> => {
-    const { run, config, isStoppedByHand } = container
-    if (run?.process.ending === null) {
-      signal(engine, container, signalOf(config.StopSignal ?? 'SIGTERM'))
-      engine.later(1000 * STOP_SECONDS, () => run.process.kill('SIGKILL'))
-      await run.process.ended()
-    }
-    if (run !== null) finish(engine, container, run)
+    const { run, isUp } = container
+    if (run !== null && isUp) watch(engine, container, run)
+    else if (run !== null) finish(engine, container, run)
+    if (isUp && isLive) return
+    if (isUp) await stop(engine, container)
     if (container.isRunning) container.status = 'exited'
-    Object.assign(container, { isStoppedByHand, restartCount: 0, backoffMs: 0 })
+    Object.assign(container, { restartCount: 0, backoffMs: 0 })
   }
   await Promise.all(all.map(settle))
   const resume = async (container: Container): Promise<void> => {
+    if (container.isRunning) return
     if (container.hostConfig.AutoRemove) await remove(engine, container, { withVolumes: true })
-    else if (container.hasEverStarted && wantsRestart(container))
-      await launch(engine, container).catch(Refusal.from)
+    else if (container.hasEverStarted && wantsRestart(container)) await launch(engine, container)
   }
-  await Promise.all(all.map(resume))
+  await Promise.all(all.map((container) => resume(container).catch(Refusal.from)))
 }
 
 async function launch(engine: Engine, container: Container): Promise<void> {
@@ -142,15 +143,18 @@ async function launch(engine: Engine, container: Container): Promise<void> {
     error: '',
     isStoppedByHand: false,
   })
-  const { daemon } = engine
-  run.process.atEnd.add(() => {
-    run.group.kill()
-    if (engine.daemon === daemon) engine.later(TAKES_MS.exit, () => exited(engine, container, run))
-  })
+  run.process.atEnd.add(() => run.group.kill())
   container.output.collect(run.process)
   feed(run.process, container.config.OpenStdin ? container.input : null)
-  watchHealth(engine, container, run).catch((error) => engine.host.world.fail(error))
+  watch(engine, container, run)
   engine.tell(container, 'start')
+}
+
+/** Lets the present daemon follow the health and the end of a run. */
+function watch(engine: Engine, container: Container, run: Run): void {
+  const ending = run.process.ended().then(() => sleep(TAKES_MS.exit))
+  const tasks = [watchHealth(engine, container, run), ending.then(() => exited(engine, container, run))]
+  Promise.all(tasks).catch((error) => engine.host.world.fail(error))
 }
 
 function begin(engine: Engine, container: Container): Run {

@@ -46,9 +46,9 @@ export class Networks {
     this.#engine = engine
   }
 
-  /** Brings up the bridges when the daemon starts. The default network is new each time. */
-  restore(): void {
-    this.all.delete('bridge')
+  /** Brings up the bridges when the daemon starts. The default network is new, unless `live-restore` has kept containers. */
+  restore(hasKept: boolean): void {
+    if (!hasKept) this.all.delete('bridge')
     for (const [Name, Driver] of Object.entries(BUILT_IN))
       if (!this.all.has(Name))
         this.#add(

@@ -31,9 +31,11 @@ export class Registry {
   constructor(world: World) {
     this.host = world.addHost('registry', { isVisitor: true })
     world.network.names.set(REGISTRY, [this.host.address])
-    const serve = (): Promise<never> =>
-      new Promise(() => createServer((request, response) => this.#answer(request, response)).listen(80))
-    this.host.atBoot.push(() => this.host.start(['registry'], serve))
+    this.host.atBoot.push(() => {
+      // It listens at once, so that a pull may follow the first push.
+      const process = this.host.start(['registry'], () => new Promise(() => {}))
+      process.enter(() => createServer((request, response) => this.#answer(request, response)).listen(80))
+    })
     this.host.boot()
   }
 

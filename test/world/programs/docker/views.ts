@@ -5,7 +5,7 @@ import type { Container } from './container.ts'
 import type { Engine } from './engine.ts'
 
 /** The field `Status` of an inspection, and `State` of a list. */
-export function statusOf({ status, isRemoving, isRunning }: Container): string {
+function statusOf({ status, isRemoving, isRunning }: Container): string {
   return isRemoving && !isRunning ? 'removing' : status
 }
 

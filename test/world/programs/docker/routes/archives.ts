@@ -91,7 +91,7 @@ async function extract({ engine, request }: Call, mounts: ContainerMounts, path:
   const { files } = mounts
   const folder = files.realPath(path)
   if (files.find(folder, 'stat').kind !== 'directory')
-    throw new Refusal(400, 'extraction point is not a directory')
+    throw new Refusal(500, 'extraction point is not a directory')
   if (mounts.at(folder).isReadOnly) throw new Refusal(500, 'mounted volume is marked read-only')
   const times = new Map<Inode, number>()
   try {

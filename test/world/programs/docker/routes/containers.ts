@@ -5,7 +5,7 @@ import { create, demandFreeName } from '../creation.ts'
 import { kill, remove, signal, start, stop } from '../life-cycle.ts'
 import { signalOf } from '../processes.ts'
 import { demandKnown, filterOf, isOn, Refusal } from '../requests.ts'
-import { inspectionOf, statusOf, summaryOf } from '../views.ts'
+import { inspectionOf, summaryOf } from '../views.ts'
 
 /** What each running container seems to use. */
 const USAGE = { processor: 0.01, memoryBytes: 20 * 2 ** 20, hostBytes: 8 * 2 ** 30 }
@@ -89,8 +89,10 @@ function list({ engine, query }: Call): object[] {
 
 function setPaused({ engine, id }: Call, isPaused: boolean): void {
   const container = engine.container(id)
-  if (container.status !== (isPaused ? 'running' : 'paused'))
-    throw new Refusal(isPaused ? 409 : 500, `Container ${container.id} is ${statusOf(container)}`)
+  const { status, isRunning } = container
+  if (!isPaused && status !== 'paused') throw new Refusal(500, `Container ${container.id} is not paused`)
+  if (isPaused && status !== 'running')
+    throw new Refusal(409, `Container ${container.id} is ${isRunning ? `already ${status}` : 'not running'}`)
   container.run?.group.freeze(isPaused)
   container.status = isPaused ? 'paused' : 'running'
   engine.tell(container, isPaused ? 'pause' : 'unpause')
