@@ -70,7 +70,7 @@ function commandLine(words: string | readonly string[]): readonly string[] {
 export interface ClusterOptions {
   /** Default: three. They are called n1 and up. */
   readonly hosts?: number
-  /** For `init` and `join`. */
+  /** For `init` and `join`. With `--docker` the hosts have Docker, and the registry has the image `APP`. */
   readonly flags?: readonly string[]
   /** The hosts have Docker and run projects, and the registry has the image `APP`. They can then take the flag `--traefik`. */
   readonly projects?: boolean
@@ -82,14 +82,10 @@ export async function foundCluster(
   { hosts = 3, flags: given = [], projects = false }: ClusterOptions = {},
 ): Promise<Server[]> {
   const flags = projects ? ['--projects', ...given] : given
-  if (projects) {
-    registryOf(world).push(APP, APPLICATION)
-    registryOf(world).push(IMAGE, TRAEFIK)
-  }
-  const servers = Array.from(
-    { length: hosts },
-    (_, index) => new Server(world, `n${index + 1}`, { docker: projects }),
-  )
+  const docker = projects || flags.includes('--docker')
+  if (docker) registryOf(world).push(APP, APPLICATION)
+  if (projects) registryOf(world).push(IMAGE, TRAEFIK)
+  const servers = Array.from({ length: hosts }, (_, index) => new Server(world, `n${index + 1}`, { docker }))
   const [first, ...others] = servers as [Server, ...Server[]]
   const token = /cstjoin\S+/.exec(await first.must(['init', '--no-access', ...flags]))?.[0] ?? ''
   for (const server of others) await server.must(['join', token, ...flags])
