@@ -20,7 +20,10 @@ export interface HttpRequest {
   readonly bytesMax: number
   readonly signal?: AbortSignal
   /** Default: Node's shared pool of connections, which follows `NODE_USE_ENV_PROXY`. */
-  readonly connection?: Pick<RequestOptions, 'agent' | 'createConnection' | 'ca' | 'cert' | 'key'>
+  readonly connection?: Pick<
+    RequestOptions,
+    'agent' | 'createConnection' | 'insecureHTTPParser' | 'ca' | 'cert' | 'key'
+  >
 }
 
 /** A response of any status. */

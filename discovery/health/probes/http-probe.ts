@@ -123,6 +123,8 @@ function send(url: URL, options: SendOptions): Promise<http.IncomingMessage> {
     lookup: options.lookup,
     ...addressAttempts(options),
     agent: false,
+    // Consul takes answers that Node's strict parser refuses, such as those of CGI scripts. This connection carries only one.
+    insecureHTTPParser: true,
     ...(url.protocol === 'https:' ? tlsSettings(options.tls, url.hostname.replace(/^\[|\]$/g, '')) : {}),
   }
   return new Promise((resolve, reject) => {

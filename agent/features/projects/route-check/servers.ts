@@ -68,7 +68,9 @@ async function askServer(
     return error === undefined ? { state: 'answers' } : failure(error, response.status)
   }
   try {
-    const request = { bytesMax: PAGE_BYTES_MAX, timeoutMs, signal, connection: { createConnection } }
+    // Traefik takes answers that Node's strict parser refuses, such as those of CGI scripts. This connection carries only one.
+    const connection = { createConnection, insecureHTTPParser: true }
+    const request = { bytesMax: PAGE_BYTES_MAX, timeoutMs, signal, connection }
     return judged(await httpRequest(url, { ...request, headers: { ...headers, [FETCH_HEADER]: '1' } }))
   } catch (error) {
     if (!(error instanceof HttpRequestError)) throw error

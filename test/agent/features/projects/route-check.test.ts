@@ -102,6 +102,7 @@ t.test(
   async (t) => {
     const server = createServer(({ url, socket }, response) => {
       if (url === '/closes') socket.destroy()
+      else if (url === '/cgi') socket.end('HTTP/1.1 500 X\nContent-Type: text/plain\n\nbroken\n')
       else if (url !== '/silent') response.writeHead(Number(url?.slice(1))).end()
     })
     await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -119,6 +120,11 @@ t.test(
       'closes the connection',
       'has no server',
     ])
+    t.equal(
+      await resultAt('cgi'),
+      'answers 500',
+      'Traefik also takes lines that end without a carriage return',
+    )
   },
 )
 

@@ -49,6 +49,13 @@ t.test('an HTTP status decides: 2xx passing, 429 warning, else critical', async 
   )
 })
 
+t.test('an answer whose lines end without a carriage return counts, as that of a CGI script', async (t) => {
+  const base = await serve(t, ({ socket }) =>
+    socket.end('HTTP/1.1 200 OK\nContent-Type: text/plain\n\nwell\n'),
+  )
+  t.equal((await probeHttp(httpKind(base), limit())).status, 'passing')
+})
+
 t.test('sends method, headers and body, and says who asks', async (t) => {
   const seen: { method: string; headers: http.IncomingHttpHeaders; body: string }[] = []
   const base = await serve(t, async (request, response) => {
