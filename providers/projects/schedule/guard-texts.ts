@@ -59,8 +59,7 @@ export function overriddenText(definitions: readonly GuardDefinition[]): string 
     isUnstored(each) ? 'unstored' : 'stored',
   )
   const texts = [
-    stored &&
-      `what a later deploy has defined for ${middlewaresText(stored)} stays in force, and closes the routes if it does not work`,
+    stored && `what a later deploy has defined for ${middlewaresText(stored)} stays in force`,
     unstored &&
       `the routes with ${middlewaresText(unstored)} stay closed, because the cluster lacks the files with the later definition`,
   ]

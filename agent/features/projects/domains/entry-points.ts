@@ -31,7 +31,10 @@ export function noteEntryPoints(
       remarks.note(
         where,
         `the router "${name}" names ${listed(missing.map((each) => `"${each}"`))}, which no Traefik has as an entry point, so its route will be closed${missing.length < own.length ? ' elsewhere' : ''}`,
-        `choose from ${listed(forVisitors)}, or add the entry point to /etc/constellation/traefik/custom.yml`,
+        // On only some of them, the guard would leave the path open on the others.
+        wider.some((other) => !other.value.entryPoints)
+          ? 'remove that label, so that the guard is on all entry points, as the wider router is'
+          : `choose from ${listed(forVisitors)}, or add the entry point to /etc/constellation/traefik/custom.yml`,
         { kind: 'closed-route' },
       )
     // A middleware of the wider router may be a redirect or a guard, and one that names its entry points may be open there on purpose.

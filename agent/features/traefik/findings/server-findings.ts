@@ -4,6 +4,7 @@ import { mayConnect } from '../../../../providers/reach/wishes.ts'
 import type { Contribution } from '../../../../providers/traefik/instance/contribution.ts'
 import { type DocumentPart, perPart } from '../../../../providers/traefik/parts/part.ts'
 import { scopeOf } from '../../../../providers/traefik/rules/scope.ts'
+import { textsOf } from '../../../../providers/traefik/syntax/json.ts'
 import { Collector } from '../../../../runtime/immutable-map.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
 import { listed } from '../../../../runtime/words.ts'
@@ -17,6 +18,7 @@ import { type Server, type ServerProbeOutcome, visit } from './server-probe.ts'
 /** The other nodes wait 6 s for the probes of this one. */
 const VISIT_MS = 4000
 const SERVERS_MAX = 128
+const PLAIN_GUARDS = ['basicAuth', 'digestAuth', 'ipAllowList']
 /** The status of a server that takes only other methods, such as the receiver of a webhook. */
 const NO_GET = 501
 
@@ -90,10 +92,16 @@ export function serversOf(copy: Contribution): readonly Server[] {
   })
 }
 
-/** Returns the path that visitors ask for, if no router leads to `/`. A middleware may change the path, or keep people from it. */
+/** Returns the path that visitors ask for, if no router leads to `/`. Any middleware but a plain guard of the copy may change that path. */
 function pathOf({ declared }: Contribution): Pick<Server, 'path'> {
   const routers = declared.filter(({ section, kind }) => section === 'http' && kind === 'routers')
-  const paths = routers.map(({ value }) => (value.middlewares ? '' : scopeOf(String(value.rule)).path))
+  const keepsPath = (name: string): boolean =>
+    declared.some(
+      ({ key, value }) => key === `http.middlewares.${name}` && PLAIN_GUARDS.some((type) => type in value),
+    )
+  const paths = routers.map(({ value }) =>
+    textsOf(value.middlewares).every(keepsPath) ? scopeOf(String(value.rule)).path : '',
+  )
   const [path] = paths.sort((a, b) => a.length - b.length)
   return path ? { path } : {}
 }

@@ -114,6 +114,15 @@ t.test('an error is also found in a server without HEAD, and in one that has onl
   t.match(await probed([copy({ port }, { ...api, 'traefik.http.routers.web.middlewares': 'strip@file' })]), [
     /HEAD \/$/,
   ])
+  const guarded = {
+    'traefik.http.routers.web.middlewares': 'lan',
+    'traefik.http.middlewares.lan.ipallowlist.sourcerange': '10.0.0.0/8',
+  }
+  t.match(
+    await probed([copy({ port }, { ...api, ...guarded })]),
+    [/HEAD \/api$/],
+    'a guard leaves the path as it is',
+  )
 })
 
 t.test('no request goes to what Traefik on this host would not send HTTP/1.1 to', async (t) => {

@@ -183,7 +183,7 @@ t.test('a new guard that is broken closes the route, until a deploy says otherwi
   ]) {
     await site.deploy(broken, {}, NEWEST)
     t.same(await site.ways('a.test/'), ['closed'], broken)
-    t.match(outcomeOf(site), /"pw" stays in force, and closes the routes if/)
+    t.match(outcomeOf(site), /"pw" stays in force \(to change that/)
     t.match((await site.polled()).protection.users[0]?.steps, [{ written: 'pw', isKept: true }])
     await t.rejects(site.deploy(LEAKED), /needs a confirmation: the middleware "pw" gets back the definition/)
     await site.confirm(LEAKED)

@@ -212,7 +212,7 @@ t.test(
       )
     const closed = { kind: 'closed-route', where: 'compose.yaml:11' }
     t.match(await notes('admin.entrypoints=https'), [
-      { ...closed, message: /"admin" names "https", which no Traefik has/ },
+      { ...closed, message: /"admin" names "https", which no Traefik has.*; remove that label/ },
     ])
     t.match(await notes('admin.entrypoints=web,websecur'), [
       { ...closed, message: /names "websecur", which/ },
