@@ -45,7 +45,6 @@ export class Gitea extends Application {
   writer!: Writer
   readonly #database: GiteaDatabase
   readonly #portOffset: number
-  #release = 0
   #crashesSeen = 0
   #confirmsWrites = false
 
@@ -90,13 +89,12 @@ export class Gitea extends Application {
     await this.writer.start()
   }
 
-  /** Deploys the Compose file, unchanged unless `isNewRelease`. */
-  async deploy(flags: string, isNewRelease = false): Promise<void> {
+  /** Deploys the Compose file with these flags. */
+  async deploy(flags: string): Promise<void> {
     const [, n2] = this.site.lab.hosts
-    if (isNewRelease) this.#release++
     await this.site.write(
       this.name,
-      { 'compose.yaml': composeFile(this.name, this.#database, this.#release, this.#portOffset) },
+      { 'compose.yaml': composeFile(this.name, this.#database, 0, this.#portOffset) },
       n2,
     )
     await this.site.command(`deploy ./${this.name} ${flags}`, n2)

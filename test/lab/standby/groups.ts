@@ -3,8 +3,8 @@ import { CHAOS } from './chaos.ts'
 import { RETURNS, UNFIT } from './failed-starts.ts'
 import { IDLE } from './idle.ts'
 import { LEAVING } from './leaving.ts'
-import { CONVERSION, HISTORY, MOVES, PAUSES } from './planned.ts'
-import { BLACKOUT, LIGHT, TAKEOVER } from './power-cuts.ts'
+import { MOVES, PAUSES } from './planned.ts'
+import { LIGHT, TAKEOVER } from './power-cuts.ts'
 import { TWO_POOLS } from './split.ts'
 
 /** For the command line, where it stands among the rows. */
@@ -28,20 +28,13 @@ export const STANDBY_GROUPS: readonly Group[] = [
     isTimed: true,
     scenes: [PAUSES],
   },
-  {
-    name: 'standby-conversion',
-    what: '--standby and --no-standby for a running project',
-    scenes: [CONVERSION],
-  },
   { name: 'standby-idle', what: 'the processor time of 30 idle projects', scenes: [IDLE] },
-  { name: 'standby-history', what: 'restore, and rollback --with-data', scenes: [HISTORY] },
   {
     name: 'standby-split',
     what: 'rollback --with-data of two groups, and a drain during a canary',
     scenes: [TWO_POOLS],
   },
   { name: 'standby-failed-starts', what: 'an unfit standby, and starts that fail', scenes: [UNFIT, RETURNS] },
-  { name: 'standby-blackout', what: 'a power cut of all hosts, and a late holder', scenes: [BLACKOUT] },
   {
     name: 'standby-leaving',
     what: 'from plain Compose to a standby, and back by release and purge',

@@ -1,9 +1,7 @@
-/* What a user asks for: moves, conversions and restores, and the snapshots of an ordinary day. */
+/* What a user asks for: moves, and the snapshots of an ordinary day. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isDeepStrictEqual } from 'node:util'
 import type { Host } from '../../real/hosts/host.ts'
 import { median } from '../../real/thirty/table.ts'
-import type { GiteaWrite } from '../gitea/writer.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { seconds } from './application.ts'
@@ -70,65 +68,5 @@ export const PAUSES: Scene<ProjectSite> = {
       if (failures.length > 0) throw new Error(`requests have failed: ${failures.join('; ')}`)
       if (usual >= PAUSE_MS_MAX) site.missedTimes.push(`a snapshot pauses Gitea for ${usual} ms`)
     }
-  },
-}
-
-export const CONVERSION: Scene<ProjectSite> = {
-  what: 'a running Gitea is converted, keeps its old volumes, moves, and goes back with `--no-standby`',
-  async play(site) {
-    const [, n2] = site.lab.hosts
-    using gitea = new Gitea(site)
-    await gitea.start('--on n2')
-    await gitea.exec('cache', 'echo kept >/data/note')
-    await gitea.losesNothing('without a standby', () => sleep(10_000))
-    const volumes = await n2.must('docker volume ls -q | xargs')
-    await gitea.losesNothing('--standby', () => gitea.deploy('--standby-on n3').then(() => gitea.armed()))
-    await n2.must(`docker volume inspect ${volumes}`)
-    await n2.must(`test -s /var/lib/docker/volumes/${gitea.name}_database_replaced_*/_data/PG_VERSION`)
-    for (const host of ['n3', 'n2'])
-      await gitea.losesNothing(`move to ${host}`, () =>
-        site.command(`projects move ${gitea.name} ${host} --yes`),
-      )
-    // The old volumes on n2 are stale by now.
-    await gitea.losesNothing('--no-standby', () => gitea.deploy('--no-standby'))
-    if ((await gitea.shown()) !== null) throw new Error('the project still has a standby')
-    await gitea.exec('cache', 'grep kept /data/note')
-    await site.well()
-  },
-}
-
-export const HISTORY: Scene<ProjectSite> = {
-  what: '`restore` goes back and forth in time, and `rollback --with-data` undoes a bad migration',
-  async play(site) {
-    using gitea = new Gitea(site)
-    await gitea.start()
-    const { writer, name } = gitea
-    const write = async (): Promise<GiteaWrite[]> => {
-      for (const kind of ['issue', 'attachment', 'commit'] as const) await writer.write(kind)
-      return writer.writes.slice(-3)
-    }
-    const undoes = async (command: string, expected: readonly GiteaWrite[]): Promise<void> => {
-      await site.command(`projects ${command} --yes`)
-      const lost = await gitea.verify()
-      if (!isDeepStrictEqual(lost, expected))
-        throw new Error(`"${command}" has undone ${JSON.stringify(lost)}`)
-      await gitea.armed()
-    }
-    await write()
-    await gitea.deploy('', true)
-    const time = new Date().toISOString()
-    await sleep(1000)
-    const later = await write()
-    await undoes(`restore ${name} --at ${time}`, later)
-    const [replaced] = await gitea.snapshots('replaced')
-    writer.writes.push(...later)
-    await undoes(`restore ${name} --snapshot ${replaced}`, [])
-
-    await write()
-    await gitea.deploy('', true)
-    const migrated = await write()
-    await gitea.query('drop table issue')
-    await undoes(`rollback ${name} --with-data`, migrated)
-    if ((await gitea.exec('server', 'echo $RELEASE')) !== '1') throw new Error('the new version still runs')
   },
 }

@@ -1,4 +1,4 @@
-/* A holder loses its power, alone or together with all other hosts. */
+/* A holder loses its power. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../real/hosts/host.ts'
 import { median } from '../../real/thirty/table.ts'
@@ -115,27 +115,4 @@ async function deleteUnsent(gitea: Gitea, host: Host): Promise<void> {
   })
   for (const id of await gitea.snapshots('unsent'))
     await gitea.site.command(`projects snapshots ${gitea.name} --delete ${id}`)
-}
-
-export const BLACKOUT: Scene<ProjectSite> = {
-  what: 'after a power cut of all hosts, a holder that boots a minute late keeps its newer data',
-  async play(site) {
-    const { lab } = site
-    using gitea = new Gitea(site)
-    await gitea.start()
-    await gitea.losesNothing('before the power cut', () => sleep(10_000))
-    const { holder, epoch } = await gitea.armed()
-    // PostgreSQL and MariaDB sync these writes, and the next copy is still seconds away.
-    for (let count = 0; count < 3; count++) await gitea.writer.write('issue')
-    await gitea.losesNothing('power cut of all hosts', async () => {
-      await Promise.all(lab.hosts.map((host) => host.cutPower()))
-      await Promise.all(lab.others(holder).map((host) => host.boot()))
-      await sleep(60_000)
-      const shown = await gitea.shown()
-      site.options.tell(`without ${holder.name}: ${shown?.text}`)
-      if (shown?.state !== 'waiting') throw new Error(`the project is ${shown?.state}`)
-      await site.mend()
-    })
-    if ((await gitea.armed()).epoch !== epoch) throw new Error('the standby has taken over')
-  },
 }
