@@ -82,6 +82,8 @@ export class Host {
     this.#lastPid = 0
     this.stack = this.#newStack()
     for (const folder of MEMORY_FOLDERS) this.mount(folder, this.newFileSystem('tmpfs', 2 ** 30).root)
+    // The product takes a time of creation on /proc for a sign that such times are made up.
+    Object.assign(this.makeFolder('/proc'), { bornMs: 0 })
     const id = [8, 4, 4, 4, 12].map((digits) => this.world.hex(digits)).join('-')
     this.writeFile('/proc/sys/kernel/random/boot_id', `${id}\n`)
     this.writeFile('/proc/uptime', '').generate = () =>
