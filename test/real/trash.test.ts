@@ -6,7 +6,7 @@ import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-n
 const reason = unavailable(['dockerd', 'containerd', 'runc', 'btrfs', 'rsync', BUSYBOX])
 if (reason !== null) {
   const { default: t } = await import('tap')
-  t.test('the trash on a real Docker engine', { skip: reason }, () => {})
+  t.test('pools in the trash, on real disks', { skip: reason }, () => {})
 } else if (isInOwnNamespace()) {
   await import('./trash/scenarios.ts')
 } else {

@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process'
-import { lstatSync } from 'node:fs'
+import { lstatSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
+import { unavailable } from '../docker/own-namespace.ts'
 import { fillOddly, type RealHost } from './hosts.ts'
 
 const ODD = `for name in -rf ' ' '*' '...' '..a' 'a\\b' '$(id)' "it's" "$(printf 'caf\\351\\t\\033')"; do echo odd >"./$name"; done
@@ -37,4 +38,19 @@ export function oddFileScenarios(t: Test, n1: RealHost, n2: RealHost): void {
       )
       t.equal(report.bytes < 1e6, withHelpers.length > 0, `${report.bytes} bytes were copied after the stop`)
     })
+
+  const skip = unavailable(['setcap']) ?? false
+  t.test('a pass brings a capability and a deleted pipe, and no unchanged file', { skip }, async (t) => {
+    const project = await n1.deploy(projectOf('live', await shapeOf({ db: ['./up:/b'] })))
+    const [{ places }, folder] = [project.homes[0], join(n1.dataDir(), 'live/up')]
+    fillOddly(folder, 1e6)
+    const moves = await Moves.start(t, [n1, n2], project, [n1, n2])
+    t.match(await moves.step('m1', n2, 'preparing'), { state: 'checked' })
+    rmSync(join(folder, 'pipe'))
+    execFileSync('setcap', ['cap_net_raw=p', join(folder, '.wh.hidden')])
+    const report = await moves.move('m1', n2)
+    t.same(n2.contents(report.places), n1.contents(places), safety('the copy is equal'))
+    t.ok(report.bytes < 1e6, `${report.bytes} bytes were copied after the stop`)
+    t.match(String(execFileSync('getcap', [join(n2.dataDir(), 'live.m1/up/.wh.hidden')])), /cap_net_raw/)
+  })
 }

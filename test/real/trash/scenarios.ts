@@ -1,21 +1,15 @@
-import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
-import { inventoryOf } from '../../../providers/projects/data/account/inventory.ts'
-import { surveyHost } from '../../../providers/projects/data/host-survey.ts'
-import { LocalData } from '../../../providers/projects/data/local-data.ts'
 import { DataMarks } from '../../../providers/projects/data/mark-files.ts'
 import { withPools } from '../../../providers/projects/data/standby/found-pools.ts'
 import { Standbys } from '../../../providers/projects/data/standby/standbys.ts'
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import { readTrash, type TrashEntry } from '../../../providers/projects/data/trash/entries.ts'
-import { eraseEntry, eraseExpired } from '../../../providers/projects/data/trash/erasure.ts'
+import { eraseEntry } from '../../../providers/projects/data/trash/erasure.ts'
 import { accountEntriesOf } from '../../../providers/projects/data/trash/listing.ts'
-import { trashPlace } from '../../../providers/projects/data/trash/places.ts'
 import { recoverEntry } from '../../../providers/projects/data/trash/recovery.ts'
 import type { Project } from '../../../providers/projects/model/project.ts'
-import { TRASH_KEPT_MS } from '../../../providers/projects/model/trash.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { trashOf } from '../../providers/projects/data/on-engines/helpers.ts'
 import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
@@ -27,11 +21,11 @@ const site = new PoolSite()
 t.teardown(() => site.close())
 await site.start()
 
-/** A node on the one engine. The test sets its records and its monotonic clock. */
+/** A node on the one engine. The test sets its records. */
 function hostOf(node: string) {
   const dataDir = () => join(site.folder, node)
   const storage = new Storage(new DockerEngine({ address: { kind: 'unix', path: site.real.socket } }), node)
-  const [records, clock] = [new Map<string, Project>(), { ms: 0 }]
+  const records = new Map<string, Project>()
   const store = {
     projects: { values: records },
     pools: { values: new Map() },
@@ -40,7 +34,7 @@ function hostOf(node: string) {
   const host = {
     ...{ node, dataDir, storage, marks: new DataMarks(storage, dataDir), log: memoryLog().log },
     records: store,
-    trash: trashOf(node, site.real, { now: () => clock.ms }),
+    trash: trashOf(node, site.real),
     pools: site.agent(node),
     stateDir: join(site.folder, 'state', node),
     now: () => ({ bootId: 'first', uptimeMs: performance.now(), wallMs: Date.now() }),
@@ -52,108 +46,13 @@ function hostOf(node: string) {
     onChange: () => {},
   })
   return {
-    ...{ host, records, clock, standbys },
-    data: new LocalData(host, () => standbys),
+    ...{ host, records, standbys },
     entries: async (project: string) => (await readTrash(host, project, signal)).entries,
     recover: (entry: TrashEntry) => recoverEntry(host, standbys, entry, signal),
   }
 }
 
 const run = (script: string, ...args: string[]): Promise<string> => sh(site.folder, script, ...args)
-
-t.test('volumes and folders are renamed, outlast a prune, and come back', { timeout: 200_000 }, async (t) => {
-  const { host, records, clock, data, entries, recover } = hostOf('plain')
-  const shape = await shapeOf({ web: ['db:/db', './files:/files'] })
-  const deploy = async (word: string): Promise<Project> => {
-    const first = projectOf('shop', shape)
-    const places = await data.open(first, first.versions[0], signal)
-    await run('for at in data/volumes/shop_db/_data plain/shop/files; do echo $1 >$at/word; done', word)
-    return { ...first, current: 1, homes: [{ node: 'plain', places }] }
-  }
-  const remove = (project: Project) => data.remove({ ...project, wanted: 'removed-with-data' }, signal)
-  const surveyed = async () => (await surveyHost(host, { name: 'shop', shape, folder: null }, signal)).places
-  const words = () => run('cat data/volumes/shop_db/_data/word plain/shop/files/word')
-
-  const project = await deploy('first')
-  const { ino } = statSync(join(site.folder, 'data/volumes/shop_db/_data/word'))
-  await remove(project)
-  await site.real.ask('POST /volumes/prune')
-  const first = await entries('shop')
-  const volume = first.find(({ from }) => 'volume' in from) as TrashEntry
-  t.equal(
-    await run('cat $1/word $2/word', ...first.map(({ path }) => path)),
-    'first\nfirst',
-    safety('both stay'),
-  )
-  t.equal(
-    statSync(join(volume.path, 'word')).ino,
-    ino,
-    'the volume was not copied, although it is on another mount',
-  )
-  t.same(await surveyed(), {}, safety('a deploy adopts nothing'))
-  t.has(await surveyHost(host, { name: 'shop', shape, folder: null }, signal), { hasTrashed: true })
-  t.same(await entries('blog'), [])
-  for (const { bytes } of await accountEntriesOf(host, first, true, signal)) t.ok(bytes)
-
-  for (const entry of first) t.has(await recover(entry), { place: entry.from, isAdoptable: true })
-  t.same(await surveyed(), project.homes[0].places, 'a deploy continues with what was recovered')
-  t.equal(await words(), 'first\nfirst')
-
-  await remove(project)
-  const older = await entries('shop')
-  const second = await deploy('second')
-  records.set('shop', second)
-  for (const entry of older) {
-    const { path, isAdoptable } = await recover(entry)
-    t.same([await run('cat $1/word', path), isAdoptable], ['first', false])
-  }
-  t.equal(await words(), 'second\nsecond', safety('a recovery overwrites nothing'))
-  const { places } = await inventoryOf(host, { name: 'shop', record: second }, [], signal)
-  t.equal(places.filter(({ role }) => role === 'stale').length, 2, 'the account lists both')
-
-  await site.run('user', 'sleep 60', ['shop_db:/db'], { Labels: { 'com.docker.compose.project': 'shop' } })
-  const doomed = { place: { volume: 'shop_db' }, keys: ['volume:db'], wasLive: true }
-  t.match(await trashPlace(host, 'shop', doomed, signal), /a container uses it/)
-  t.same(
-    [await words(), await entries('shop')],
-    ['second\nsecond', []],
-    safety('a volume in use gets its files back'),
-  )
-  await site.remove('user')
-
-  await site.addDisk('disk', 'ext4', '64M')
-  await run('mkdir -p disk/a/old; echo old >disk/a/old/word')
-  const outside = (path: string) => ({
-    place: { path: join(site.folder, path) },
-    keys: ['path:/a'],
-    wasLive: false,
-  })
-  t.match(await trashPlace(host, 'shop', outside('disk'), signal), /is mounted there/)
-  t.equal(await trashPlace(host, 'shop', outside('disk/a/old'), signal), null)
-  const [entry] = await entries('shop')
-  t.equal(await run('cat disk/.constellation-trash-$1/data/word', entry.id), 'old', 'it stays on its disk')
-
-  clock.ms = TRASH_KEPT_MS - 1
-  t.same(await host.trash.ages.save(), [])
-  clock.ms += 1
-  await site.run('reader', 'sleep 60', [`${entry.path}:/old:ro`])
-  await eraseExpired(host, await host.trash.ages.save(), signal)
-  t.ok(existsSync(entry.path), 'what a container mounts stays')
-  await site.remove('reader')
-  await eraseExpired(host, await host.trash.ages.save(), signal)
-  t.same(
-    [await run('ls -A disk; ls -A plain/.trash/shop'), await host.trash.ages.save()],
-    ['a\nlost+found', []],
-  )
-})
-
-t.test('the copy that has verified a backup takes no room afterwards', { timeout: 100_000 }, async (t) => {
-  const { host, data, entries } = hostOf('plain')
-  const copy = projectOf('proof', { ...(await shapeOf({ web: ['db:/db'] })), isolation: 'verification' })
-  const places = await data.open(copy, copy.versions[0], signal)
-  await data.remove({ ...copy, homes: [{ node: 'plain', places }], wanted: 'removed-with-data' }, signal)
-  t.same([await host.storage.has(places['volume:db'], signal), await entries('proof')], [false, []])
-})
 
 for (const disk of ['image', 'btrfs'])
   t.test(`snapshots and pools come back, on ${disk}`, { timeout: 200_000 }, async (t) => {

@@ -1,24 +1,15 @@
-/* Projects whose places each hold one word, for the scenarios of names. */
+/* Projects whose places each hold one word, for the scenes about names. */
 
 import * as fs from 'node:fs'
 import { join } from 'node:path'
-import type { Test } from 'tap'
-import { settle } from '../../../providers/projects/data/settle.ts'
-import type { DataPlace, Project } from '../../../providers/projects/model/project.ts'
-import { namingOf } from '../../providers/projects/data/on-engines/helpers.ts'
-import { NEVER } from '../../providers/projects/data/on-engines/host.ts'
-import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
-import type { RealHost } from './hosts.ts'
+import { settle } from '../../../../providers/projects/data/settle.ts'
+import type { DataPlace, Project } from '../../../../providers/projects/model/project.ts'
+import { NEVER } from '../../../providers/projects/data/on-engines/host.ts'
+import { projectOf, shapeOf } from '../../../providers/projects/data/records.ts'
+import type { SimulatedHost } from './site.ts'
 
-/** Lets hosts rename data, as in a cluster of 0.8.0, for one test. */
-export function withNames(t: Test, ...hosts: RealHost[]): void {
-  for (const host of hosts) {
-    Object.assign(host, namingOf(t, host.node, host.engine))
-    t.teardown(() => void Object.assign(host, { names: undefined, mayName: undefined }))
-  }
-}
-
-export function put(host: RealHost, places: Readonly<Record<string, DataPlace>>, word: string): void {
+/** Writes a word into each of these places. */
+export function put(host: SimulatedHost, places: Readonly<Record<string, DataPlace>>, word: string): void {
   for (const place of Object.values(places)) {
     fs.mkdirSync(host.pathOf(place), { recursive: true })
     fs.writeFileSync(join(host.pathOf(place), 'word'), word)
@@ -26,18 +17,19 @@ export function put(host: RealHost, places: Readonly<Record<string, DataPlace>>,
 }
 
 /** The words in these places, and `-` for one that has none. */
-export function words(host: RealHost, places: Readonly<Record<string, DataPlace>>): string {
+export function words(host: SimulatedHost, places: Readonly<Record<string, DataPlace>>): string {
   const read = (path: string) => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '-')
   return Object.values(places)
     .map((place) => read(join(host.pathOf(place), 'word')))
     .join(' ')
 }
 
-export const settled = (host: RealHost, project: Project) =>
+/** Lets a host bring its marks and names into line with a record. */
+export const settled = (host: SimulatedHost, project: Project) =>
   host.marks.alone(project.name, () => settle(host, project, NEVER))
 
 /** The words in all data that a host has set aside, sorted. */
-export async function keptWords(host: RealHost, project: Project): Promise<string> {
+export async function keptWords(host: SimulatedHost, project: Project): Promise<string> {
   const { kept } = await settled(host, project)
   const all = kept.flatMap(({ places }) => words(host, places).split(' '))
   return all
@@ -47,7 +39,7 @@ export async function keptWords(host: RealHost, project: Project): Promise<strin
 }
 
 /** Starts a container of plain Docker on a volume or folder. */
-export async function use(host: RealHost, source: string): Promise<void> {
+export async function use(host: SimulatedHost, source: string): Promise<void> {
   const id = await host.container('other', 'reader', [`${source}:/x`])
   await host.engine
     .ask(`POST /containers/${id}/start`)
@@ -55,7 +47,7 @@ export async function use(host: RealHost, source: string): Promise<void> {
 }
 
 /** A project on n1 with a volume, a volume with a name of its own, and a folder beside its Compose file. */
-export async function adopted(n1: RealHost, name: string, more: readonly string[] = []) {
+export async function adopted(n1: SimulatedHost, name: string, more: readonly string[] = []) {
   const volumes = { state: { name: `${name}-state` } }
   const shape = await shapeOf({ web: ['db:/db', 'state:/state', './inbox:/inbox', ...more] }, { volumes })
   const inbox = { path: n1.folder(`${name}/inbox`) }

@@ -1,16 +1,17 @@
+// @long
+/* A container that has the outer of two folders can replace the way to the inner one with a link. */
+
 import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Test } from 'tap'
-import { usualPlace } from '../../../providers/projects/data/places.ts'
-import { obstacleToStart, type StartQuestion } from '../../../providers/projects/data/start-obstacles.ts'
-import { Moves } from '../../providers/projects/data/on-engines/moves.ts'
-import { projectOf, shapeOf } from '../../providers/projects/data/records.ts'
-import { safety } from '../../safety.ts'
-import type { RealHost } from './hosts.ts'
+import { usualPlace } from '../../../../providers/projects/data/places.ts'
+import { obstacleToStart, type StartQuestion } from '../../../../providers/projects/data/start-obstacles.ts'
+import { projectOf, shapeOf } from '../../../providers/projects/data/records.ts'
+import { safety } from '../../../safety.ts'
+import { onTwoHosts } from './site.ts'
 
-/** A container that has the outer of two folders can replace the way to the inner one with a link. */
-export function nestedLinkScenarios(t: Test, n1: RealHost, n2: RealHost): void {
-  t.test('a link on the way to a nested folder stops a start, and a move before the stop', async (t) => {
+onTwoHosts(
+  'a link on the way to a nested folder stops a start, and a move before the stop',
+  async (t, { n1, n2, movesOf }) => {
     const shape = await shapeOf({ web: ['./data:/a'], db: ['./data/sub/deep:/b'] })
     const project = await n1.deploy(projectOf('linked', shape))
     const [data, outside] = [join(n1.dataDir(), 'linked/data'), n1.folder('outside')]
@@ -21,7 +22,7 @@ export function nestedLinkScenarios(t: Test, n1: RealHost, n2: RealHost): void {
     const inner = projectOf('linked', await shapeOf({ db: ['./data/sub/deep:/b'] }), { homes: project.homes })
     await t.rejects(n1.open(inner), { message }, 'an earlier version has had the outer folder')
     t.same(readdirSync(outside), ['file'], safety('nothing is created outside'))
-    const moves = await Moves.start(t, [n1, n2], project)
+    const moves = await movesOf(project)
     t.match(await moves.step('m1', n2, 'preparing'), { state: 'failed', text: message })
     await moves.end('m1', 'failed')
 
@@ -42,29 +43,33 @@ export function nestedLinkScenarios(t: Test, n1: RealHost, n2: RealHost): void {
     renameSync(data, join(outside, 'data'))
     symlinkSync(join(outside, 'data'), data)
     t.same(await n1.open(project), project.homes[0]?.places, 'the outer folder may be a link')
-  })
+  },
+)
 
-  t.test('an absolute path is not reached through a link within another one', async (t) => {
-    const outer = n1.folder('outer')
-    symlinkSync(n1.folder('elsewhere'), join(outer, 'inner'))
-    const shape = await shapeOf({ web: [`${outer}:/a`], db: [`${outer}/inner:/b`] })
-    const message = /outer\/inner" on n1 is a symbolic link/
-    await t.rejects(n1.open(projectOf('paths', shape)), { message })
-    const places = Object.fromEntries(shape.data.map((item) => [item.key, usualPlace('paths', item, '')]))
-    const ask = (more: Partial<StartQuestion>) =>
-      obstacleToStart(
-        n1,
-        { project: 'paths', shape, places: {}, added: [], devices: [], linked: [], ...more },
-        AbortSignal.timeout(60_000),
-      )
-    t.match(await ask({ places }), message, 'a plan learns it in advance')
-    t.equal(await ask({ added: shape.data, devices: ['/dev/null'] }), null)
-    t.match(await ask({ devices: ['/dev/null', '/dev/none'] }), /the device "\/dev\/none" is missing on n1/)
-    const { data: added } = await shapeOf({ web: [`${outer}/new:/a`] })
-    t.match(await ask({ added }), /outer\/new" is missing on n1/)
-  })
+onTwoHosts('an absolute path is not reached through a link within another one', async (t, { n1 }) => {
+  const outer = n1.folder('outer')
+  n1.host.writeFile('/dev/null', '')
+  symlinkSync(n1.folder('elsewhere'), join(outer, 'inner'))
+  const shape = await shapeOf({ web: [`${outer}:/a`], db: [`${outer}/inner:/b`] })
+  const message = /outer\/inner" on n1 is a symbolic link/
+  await t.rejects(n1.open(projectOf('paths', shape)), { message })
+  const places = Object.fromEntries(shape.data.map((item) => [item.key, usualPlace('paths', item, '')]))
+  const ask = (more: Partial<StartQuestion>) =>
+    obstacleToStart(
+      n1,
+      { project: 'paths', shape, places: {}, added: [], devices: [], linked: [], ...more },
+      AbortSignal.timeout(60_000),
+    )
+  t.match(await ask({ places }), message, 'a plan learns it in advance')
+  t.equal(await ask({ added: shape.data, devices: ['/dev/null'] }), null)
+  t.match(await ask({ devices: ['/dev/null', '/dev/none'] }), /the device "\/dev\/none" is missing on n1/)
+  const { data: added } = await shapeOf({ web: [`${outer}/new:/a`] })
+  t.match(await ask({ added }), /outer\/new" is missing on n1/)
+})
 
-  t.test('a declared link is not followed, and the links behind it are still refused', async (t) => {
+onTwoHosts(
+  'a declared link is not followed, and the links behind it are still refused',
+  async (t, { n1 }) => {
     const [outer, real] = [n1.folder('declaring'), n1.folder('real')]
     mkdirSync(join(real, 'db'))
     symlinkSync(n1.folder('chosen-by-a-container'), join(outer, 'volumes'))
@@ -81,5 +86,5 @@ export function nestedLinkScenarios(t: Test, n1: RealHost, n2: RealHost): void {
     symlinkSync('/', join(real, 'db/up'))
     const deeper = await shapeOf({ ...services, job: [`${outer}/volumes/db/up/etc:/c`] }, rest)
     await t.rejects(n1.open(projectOf('declared', deeper)), { message: /db\/up" on n1 is a symbolic link/ })
-  })
-}
+  },
+)
