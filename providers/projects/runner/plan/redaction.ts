@@ -71,7 +71,7 @@ export function redact(text: string, mask: Mask): string {
 /** Returns the reason in the error output of Compose, without its warnings and its progress. */
 export function reasonIn(output: string): string {
   const isNoise = (line: string): boolean =>
-    /level=warn|^WARN|^ *(Container|Network|Volume) \S+ +(Creat|Runn|Error)|^\s*$/.test(line)
+    /level=warn|^WARN|^ *((Container|Network|Volume) |service:)\S+ +(Creat|Runn|Error)|^\s*$/.test(line)
   const said = output.split('\n').filter((line) => !isNoise(line))
   return said.join('\n') || 'it gave no reason'
 }

@@ -71,6 +71,11 @@ t.test('a report has the reason of Compose, and no line of an env file that it q
   )
 })
 
+t.test('a refusal of the engine is told once, although Compose 5 repeats it in its progress', async (t) => {
+  const refusal = 'Error response from daemon: No such image: web:1'
+  t.equal(reasonIn(` Container shop-web-1 Creating \n service:web:1 ${refusal} \n${refusal}\n`), refusal)
+})
+
 t.test('the secrets of a container are known only while its version is', async (t) => {
   const planOf = (number: number, path: string) =>
     ({ version: { number }, services: [{ placed: [{ path }] }] }) as unknown as VersionPlan
