@@ -22,6 +22,9 @@ export async function create(
   const id = host.world.hex(64)
   const image = engine.images.get(request.Image ?? '')
   const hostConfig = hostConfigOf(request)
+  const [, owner] = /^container:(.+)/.exec(hostConfig.NetworkMode ?? '') ?? []
+  const joined = owner === undefined ? undefined : engine.find(owner)
+  if (joined !== undefined) hostConfig.NetworkMode = `container:${joined.id}`
   const Hostname = request.Hostname || (hostConfig.NetworkMode === 'host' ? host.name : id.slice(0, 12))
   const config = configOf({ ...request, Hostname }, image.details.config)
   const container = new Container(engine, {
