@@ -1,0 +1,63 @@
+import type { Bug } from './bug.ts'
+
+const RUNNER = 'providers/projects/runner'
+const SCENES = 'scenes/projects/runner.test.ts'
+
+export const BUGS: readonly Bug[] = [
+  {
+    sentence: 'an old container is stopped while it is in the routes',
+    edits: [
+      { file: `${RUNNER}/update/update.ts`, from: "await this.#context.steer(containers, 'none')", to: '' },
+    ],
+    scene: [SCENES, 'a routed service is replaced'],
+    says: /the routes change in between/,
+  },
+  {
+    sentence: 'a renamed service starts beside the old one on its volume',
+    edits: [{ file: `${RUNNER}/update/replacement.ts`, from: '[...old, ...others]', to: 'old' }],
+    scene: [SCENES, 'a service with a volume'],
+    says: /nor if the service is renamed/,
+  },
+  {
+    sentence: 'Docker may create a folder of data that is missing',
+    edits: [{ file: `${RUNNER}/update/creating.ts`, from: 'hasFolders: true', to: 'hasFolders: false' }],
+    scene: [SCENES, 'a folder that is moved'],
+    says: /nothing starts on an empty folder/,
+  },
+  {
+    sentence: 'a stop by hand is known only from the events of the engine',
+    edits: [
+      {
+        file: `${RUNNER}/supervisor.ts`,
+        from: 'isStopped && run !== null && run === stoppedIn',
+        to: 'false',
+      },
+    ],
+    scene: [SCENES, 'a container that a backup program'],
+    says: /nor by an agent that restarts/,
+  },
+  {
+    sentence: 'a repair leaves the containers of plain Compose for later',
+    edits: [{ file: `${RUNNER}/update/update.ts`, from: 'await dropPlain(context, signal)', to: '{}' }],
+    scene: [SCENES, 'plain Compose does not stay'],
+    says: /Compose has nothing left to start/,
+  },
+  {
+    sentence: 'a crash on probation is not reported',
+    edits: [{ file: `${RUNNER}/supervisor.ts`, from: 'this.#listeners.onExit(container)', to: '' }],
+    scene: [SCENES, 'a crash on probation'],
+    says: /a crash on probation goes back/,
+  },
+  {
+    sentence: 'the guard ignores a deadline that has passed',
+    edits: [
+      {
+        file: 'providers/guard/enforcer.ts',
+        from: 'if (deadlines === undefined) return',
+        to: 'if (deadlines === undefined || Object.values(deadlines?.leases ?? {}).some((each) => hasPassed(each, now))) return',
+      },
+    ],
+    scene: [SCENES, 'a copy that runs once'],
+    says: /if its agent is frozen/,
+  },
+]

@@ -1,0 +1,8 @@
+// @long
+/* These scenes share one process, since loading the product takes as long as two of them. */
+
+import './updates.ts'
+import './restarts.ts'
+import './plain-compose.ts'
+import './rollouts.ts'
+import './once.ts'
