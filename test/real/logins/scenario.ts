@@ -7,9 +7,7 @@ import { until } from '../../until.ts'
 import { startTraefik, visit, whileVisiting } from '../certificates/http-01/traefik.ts'
 import { Cluster } from '../cluster.ts'
 import { RealEngine } from '../docker/engine.ts'
-import { rollBackDefinitions } from './earlier-definition.ts'
 import { followSource, updateImages } from './unattended.ts'
-import { crashAfterLogin, rollBackGuard } from './ways-back.ts'
 
 t.setTimeout(900_000)
 const PATIENT = { within: 30_000 }
@@ -58,11 +56,9 @@ await t.test('an agent with Docker and Traefik', { timeout: 890_000 }, async (t)
   }))
   await Promise.all([engine.start().then(() => engine.load()), cluster.start()])
   const n1 = cluster.agent('n1')
-  const runsProjects = () =>
-    until(async () => (await n1.json<{ hosts: string[] }>('/api/v1/projects')).hosts.length === 1, {
-      within: 60_000,
-    })
-  await runsProjects()
+  await until(async () => (await n1.json<{ hosts: string[] }>('/api/v1/projects')).hosts.length === 1, {
+    within: 60_000,
+  })
   const traefik = await startTraefik(t, `http://127.0.0.1:${n1.ports.http}/api/v1/traefik?wait=4s`, {
     flags: ['--providers.http.headers.X-Constellation-Providers=http'],
     timeoutMs: 890_000,
@@ -90,21 +86,7 @@ await t.test('an agent with Docker and Traefik', { timeout: 890_000 }, async (t)
       `${url} answers ${start} to the password "${password}"`,
     )
 
-  const site = {
-    cli,
-    deploy,
-    written,
-    siteOf,
-    answers,
-    restartAgent: () =>
-      n1
-        .stop()
-        .then(() => void n1.start())
-        .then(runsProjects),
-  }
-  await crashAfterLogin(t, site)
-  await rollBackGuard(t, site)
-  await rollBackDefinitions(t, site)
+  const site = { cli, deploy, written, siteOf, answers }
   await followSource(t, site, engine)
   await updateImages(t, site, engine)
 

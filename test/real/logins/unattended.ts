@@ -13,12 +13,20 @@ import { visit, whileVisiting } from '../certificates/http-01/traefik.ts'
 import type { RealEngine } from '../docker/engine.ts'
 import { Repository, serveGitOverHttp } from '../files/git-server.ts'
 import { LOGIN, REGISTRY, Registry } from '../project-images/registry.ts'
-import { crashingCommand, type LoginSite, statusOf } from './ways-back.ts'
 
 const PASSWORD = 'sesame'
 const NEW_PASSWORD = 'simsim'
 const WIKI_PORT = 8083
 const FEED_PORT = 8084
+
+/** What the scenario of logins lends to these scenes. */
+interface LoginSite {
+  cli(line: string): Promise<string>
+  deploy(name: string, services: object, flags?: string): Promise<string>
+  written(name: string, content: object): string
+  siteOf(text: string, labels?: readonly string[]): object
+  answers(url: string, password: string, start: string): Promise<unknown>
+}
 
 /** `news` has its login in labels, and `wiki` in its settings. Each commit changes both. */
 export async function followSource(t: Test, site: LoginSite, { folder }: RealEngine): Promise<void> {
@@ -203,6 +211,20 @@ async function withoutFormerPassword(
     /200/,
     safety(`none of ${visits} requests gets in with the former password`),
   )
+}
+
+/** Returns the status that a visitor without a password gets, or the beginning of an error's code. */
+const statusOf = async (url: string, port = 80): Promise<string> =>
+  (await visit(`http://${url}`, { port })).slice(0, 3)
+
+/** Returns the command of a container that serves this page, and exits as soon as somebody has called /cgi-bin/crash. */
+function crashingCommand(page: string): readonly string[] {
+  const script = `mkdir -p /www/cgi-bin; printf '#!/bin/sh\\ntouch /crash\\necho' >/www/cgi-bin/crash; chmod +x /www/cgi-bin/crash`
+  return [
+    'sh',
+    '-c',
+    `rm -f /crash; ${script}; printf ${page} >/www/index.html; httpd -h /www; until [ -e /crash ]; do sleep 0.2; done; exit 3`,
+  ]
 }
 
 function userOf(password: string): string {
