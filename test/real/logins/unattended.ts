@@ -137,7 +137,7 @@ export async function followSource(t: Test, site: LoginSite, { folder }: RealEng
   await cli('files remove infra --yes')
 }
 
-/** An automatic update fails and goes back. After a rollback, the next ones are made from files that never had the guards. */
+/** An automatic update fails and goes back. After a rollback, the next ones are made from files with a former password, or without the guards. */
 export async function updateImages(t: Test, site: LoginSite, engine: RealEngine): Promise<void> {
   const { cli, deploy, siteOf, answers } = site
   const image = `${REGISTRY}/feed`
@@ -176,15 +176,24 @@ export async function updateImages(t: Test, site: LoginSite, engine: RealEngine)
     await answers('feed.test/', PASSWORD, '200 first')
     await answers('api.test/', PASSWORD, '200 first')
 
+    // This deploy also pins the tag anew, so the tag must name a sound image.
+    await publish('second')
+    t.match(await deploy('feed', guardedBy(NEW_PASSWORD)), /^Done/m)
+    await withoutFormerPassword(t, site, 'feed.test/', async () => {
+      t.match(await cli('projects rollback feed 2 --yes'), /^Done/m)
+      await update('third', 6, 'done')
+      await answers('feed.test/', NEW_PASSWORD, '200 third')
+    })
+
     t.match(
       await cli('projects rollback feed 1 --yes'),
       /is closed: feed.test keeps the middleware "feed-login"/,
     )
-    await update('good', 5, 'done')
+    await update('good', 8, 'done')
     await answers('api.test/', PASSWORD, '200 good')
     await answers('feed.test/', PASSWORD, '503')
 
-    await update('bad-again', 6, 'failed')
+    await update('bad-again', 9, 'failed')
     await answers('api.test/', PASSWORD, '200 good')
     await answers('feed.test/', PASSWORD, '503')
   })
