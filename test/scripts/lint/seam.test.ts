@@ -7,9 +7,9 @@ const problemsOf = (source: string) => [
 
 t.test('a way out of the world, and state that agents would share, are refused', async (t) => {
   const refused = {
-    "import { Worker } from 'node:worker_threads'": /uses node:worker_threads/,
+    "import cluster from 'node:cluster'": /uses node:cluster/,
     "const { connect } = await import('node:http2')": /uses node:http2/,
-    "const ffi = process.getBuiltinModule('node:ffi')": /uses node:ffi/,
+    "const sqlite = process.getBuiltinModule('node:sqlite')": /uses node:sqlite/,
     "const { status } = spawnSync('ip')": /waits for a program/,
     'let count = 0': /keeps state in count/,
     'export const pending = new Map<string, Promise<void>>()': /keeps state in pending/,
@@ -21,7 +21,7 @@ t.test('a way out of the world, and state that agents would share, are refused',
 t.test('what the world covers is allowed', async (t) => {
   const allowed = [
     "import { connect } from 'node:net'",
-    "import type { Worker } from 'node:worker_threads'",
+    "import type { Worker } from 'node:cluster'",
     "const PERMISSION = 'node:read'",
     'const listed = new Map()',
     'const known = new WeakMap()',
