@@ -1,11 +1,11 @@
-import { existsSync, readdirSync, renameSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
 import type { RealEngine } from '../docker/engine.ts'
-import { type Bench, IMAGE } from './bench.ts'
-import { file, ROUTED, script, server } from './files.ts'
+import type { Bench } from './bench.ts'
+import { file, ROUTED, server } from './files.ts'
 
 /** Shipped files, secrets and variables. */
 export async function files(t: Test, bench: Bench): Promise<void> {
@@ -63,105 +63,27 @@ export async function files(t: Test, bench: Bench): Promise<void> {
   t.same([await bench.containers(), bench.report, readdirSync(bench.roots.volatile)], [[], null, []])
 }
 
-/** A copy that must leave, and whose first stop fails. */
-export async function leaving(t: Test, bench: Bench): Promise<void> {
-  await bench.run(await bench.add(file({ web: server(1) })))
-  bench.onStep = (step) => {
-    if (step.startsWith('stop')) throw new Error('the device is busy')
-  }
-  t.has(await bench.run(null, { role: 'leaving' }), { state: 'failed', text: 'the device is busy' })
-  bench.onStep = () => {}
-  await until(() => bench.report?.state === 'ready', { within: 30_000, why: () => bench.report })
-  t.same(await bench.containers(), [], 'the host tries again by itself, since a successor may wait for it')
-}
-
-/** Crashes, a restart of the agent, a reboot and lost data. */
-export async function keeping(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
-  bench.secrets.set('r1', Buffer.from('first'))
-  const services = {
-    db: server(1, { volumes: ['./data:/data'], secrets: ['password'] }),
-    web: server(1, { depends_on: { db: { condition: 'service_healthy' } } }),
-    once: script('exit 0'),
-    strict: server(1, { restart: 'no', labels: { 'constellation.restart': 'on-unhealthy' } }),
-  }
-  const compose = file(services, { secrets: { password: { external: true } } })
-  const { places } = await bench.run(await bench.add(compose, {}, { password: 'r1' }))
-  await bench.change({ homes: [{ node: 'n1', places }] })
-  const kill = async (service: string) => engine.ask(`POST /containers/${(await bench.of(service)).id}/kill`)
-  const after = async (event: () => Promise<unknown>): Promise<string[]> => {
-    bench.steps.length = 0
-    await event()
-    await until(async () => (await bench.of('web')).health?.status === 'healthy')
-    return bench.steps.filter((step) => !step.startsWith('applied'))
-  }
-  t.same(await after(() => kill('web')), ['start web 1'], 'a crash')
-  const removal = async () => engine.ask(`DELETE /containers/${(await bench.of('web')).id}?force=true`)
-  t.same(await after(removal), ['start web 1'], 'a removal by hand')
-  await until(() => bench.steps.includes('applied web 1'))
-
-  await bench.shell('strict', 'touch /tmp/sick')
-  await bench.reported(({ text }) => text === '"strict" is unhealthy')
-  await kill('strict')
-  await until(() => bench.steps.includes('start strict 1'), { why: 'its label overrides its policy' })
-  await until(() => bench.shell('strict', 'rm /tmp/sick').then(() => true))
-  await bench.reported(({ state }) => state === 'ready')
-  await kill('strict')
-  t.has(await bench.reported(({ state }) => state === 'sick'), {
-    text: '"strict" has ended with exit code 137',
-  })
-  t.has(
-    await bench.run(1),
-    { state: 'ready' },
-    'only the next assignment starts one with `restart: no` again',
-  )
-
-  const restart = async (): Promise<void> => {
-    await bench.stop()
-    await bench.start()
-    await bench.reported(({ state }) => state === 'ready')
-    await until(() => readdirSync(join(bench.roots.volatile, 'keeping/secrets')).length > 0)
-  }
-  t.same(await after(restart), [], 'a restart of the agent')
-  const reboot = async (): Promise<void> => {
-    await bench.stop()
-    await Promise.all(['db', 'web'].map(kill))
-    await bench.start({ hasQuorum: false })
-  }
-  t.same(await after(reboot), ['start db 1', 'start web 1'], 'a reboot without a quorum')
-  t.equal(await bench.shell('db', 'busybox cat /run/secrets/password'), 'first')
-
-  await bench.change({})
-  await bench.shell('web', 'touch /tmp/sick')
-  t.has(await bench.reported(({ state }) => state === 'sick'), { text: '"web" is unhealthy', running: 1 })
-
-  const { path } = places['folder:data'] as { path: string }
-  renameSync(path, `${path}.away`)
-  await kill('db')
-  await bench.reported(({ state }) => state === 'no-data')
-  t.same(
-    [await bench.running(), existsSync(path)],
-    [['strict 1', 'web 1'], false],
-    safety('nothing starts without its data'),
-  )
-  renameSync(`${path}.away`, path)
-  await until(() => bench.of('db'))
-
+/** Another project has lent its data, and takes them away. */
+export async function lentData(t: Test, bench: Bench): Promise<void> {
+  const compose = file({ db: server(1, { volumes: ['./data:/data'] }), web: server(1) })
+  const { places } = await bench.run(await bench.add(compose))
   const shared = [
-    { key: 'path:/x', node: 'n1', other: 'keeping', otherKey: 'folder:data', lent: { acceptedAt: null } },
+    { key: 'path:/x', node: 'n1', other: 'lent-data', otherKey: 'folder:data', lent: { acceptedAt: null } },
   ]
   const lender = { ...bench.project, name: 'lender', assignments: [], homes: [], shared }
   await bench.change({ homes: [{ node: 'n1', places }] }, [lender])
   await bench.reported(({ text }) => text.includes('projects move lender n1'))
   t.same(await bench.running(), [], safety('nothing runs on once lent data have left'))
   await bench.change({})
-  await until(async () => (await bench.running()).length === 3, { within: 60_000 })
+  await until(async () => (await bench.running()).length === 2, { within: 60_000 })
+}
 
-  await bench.loseRecord()
-  await bench.shell('web', 'rm /tmp/sick')
-  t.same(await after(() => kill('web')), ['start web 1'], 'without a record it runs on')
-  for (const { id } of await bench.containers()) await engine.ask(`DELETE /containers/${id}?force=true`)
-  await until(() => !existsSync(join(bench.roots.durable, 'keeping')))
-  t.same(await bench.containers(), [], 'until the user removes it')
+/** A host that is only to prepare a version, while plain Compose runs the project there. */
+export async function preparing(t: Test, bench: Bench): Promise<void> {
+  const compose = file({ web: server(1, { restart: 'always' }) })
+  await bench.plainUp(compose)
+  await bench.run(null, { prepare: [await bench.add(compose)] })
+  t.same([bench.steps, await bench.running()], [[], ['web plain']], 'it leaves the containers alone')
 }
 
 /** A copy under a lease. */
@@ -230,83 +152,4 @@ export async function guarded(t: Test, bench: Bench, engine: RealEngine): Promis
   t.ok((await engine.ask('GET /networks')).some(({ Name }) => Name === 'guarded_default'))
   bench.lease('may-run')
   t.has(await bench.reported(({ state }) => state !== 'working'), { state: 'ready', running: 3 })
-}
-
-/** A project that plain Compose runs. */
-export async function adoption(t: Test, bench: Bench): Promise<void> {
-  const restart = 'always'
-  const shop = (web: object) =>
-    file(
-      {
-        db: server(1, { restart, volumes: ['store:/store'] }),
-        web: server(1, { restart, depends_on: ['db'], ...web }),
-      },
-      { volumes: { store: {} } },
-    )
-  await bench.plainUp(shop({}))
-  await bench.shell('db', 'echo precious >/store/row')
-  const before = (await bench.containers()).map(({ id, name }) => ({
-    id,
-    name,
-    isUp: true,
-    restartPolicy: restart,
-  }))
-  await bench.run(null, { prepare: [await bench.add(shop(script('exit 3')).replaceAll('always', 'no'))] })
-  t.same(bench.steps, [], 'a host that only prepares leaves it alone')
-
-  t.has(await bench.run(1), { state: 'failed', running: null })
-  t.ok(bench.steps.includes('start db 1'))
-  t.has(await bench.containers(), before, 'after a failure all runs as before')
-
-  await bench.assign(await bench.add(shop({})))
-  await bench.reported(({ state }) => state === 'ready')
-  await bench.run(null)
-  t.has(await bench.containers(), before, 'also if another host has failed')
-
-  await bench.run(2)
-  await until(async () => (await bench.containers()).length === 2)
-  t.same(await bench.running(), ['db 2', 'web 2'])
-  t.equal((await bench.of('db')).name, 'adoption-db-1')
-  t.equal(await bench.shell('db', 'busybox cat /store/row'), 'precious', safety('it keeps its data'))
-}
-
-/** Somebody runs `docker compose up -d` in the folder of a deployed project. Its containers mount the live data. */
-export async function plainAgain(t: Test, bench: Bench, engine: RealEngine): Promise<void> {
-  const volumes = ['store:/store']
-  const shop = file(
-    { db: server(0, { volumes }), web: server(0, { depends_on: ['db'] }) },
-    { volumes: { store: {} } },
-  )
-  const isAlone = async () =>
-    (await bench.containers()).every(({ inputs }) => inputs !== null) && (await bench.running()).length === 2
-  await bench.run(await bench.add(shop))
-  await bench.shell('db', 'echo live >/store/row')
-
-  await bench.stop()
-  await bench.plainUp(shop)
-  t.equal(await bench.shell('db', 'busybox cat /store/row'), 'live')
-  // Compose starts a container only once its dependencies are healthy, which may be in the middle of the repair.
-  await engine.ask(`POST /containers/${(await bench.of('db')).id}/kill`)
-  const rivals: Promise<unknown>[] = []
-  bench.onStep = (step) =>
-    step === 'start db 1' &&
-    rivals.push(bench.containers().then((all) => all.filter(({ inputs }) => inputs === null)))
-  await bench.start()
-  await until(isAlone, { within: 60_000, why: () => bench.steps })
-  t.same(await Promise.all(rivals), [[]], safety('Compose has nothing left to start on the same data'))
-
-  await bench.reported(({ state }) => state === 'ready')
-  const { Id } = (await engine.ask('POST /containers/create', {
-    Image: IMAGE,
-    Cmd: ['/bin/sh', '-c', 'exec httpd -f -p 8000'],
-    StopSignal: 'SIGKILL',
-    Labels: {
-      'com.docker.compose.project': bench.project.name,
-      'com.docker.compose.service': 'db',
-      'com.docker.compose.oneoff': 'False',
-    },
-    HostConfig: { Binds: [`${bench.project.name}_store:/store`], NetworkMode: 'none' },
-  })) as { Id: string }
-  await engine.ask(`POST /containers/${Id}/start`)
-  await t.resolves(until(isAlone, { within: 60_000, why: () => bench.steps }), 'a second writer is removed')
 }

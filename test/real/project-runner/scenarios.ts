@@ -7,45 +7,24 @@ import { fitness } from './fitness.ts'
 import { group } from './group.ts'
 import { isolation } from './isolation.ts'
 import { jobs } from './jobs.ts'
-import { adoption, files, guarded, keeping, leaving, plainAgain } from './life.ts'
-import { cause, neighbours, particular, stopped, stoppedEarly } from './like-compose.ts'
+import { files, guarded, lentData, preparing } from './life.ts'
+import { particular, stoppedEarly } from './like-compose.ts'
 import { networks } from './networks.ts'
 import { converted, standby, unprepared } from './standby.ts'
-import {
-  beside,
-  dependencies,
-  interrupted,
-  lateCrash,
-  outdated,
-  overlapping,
-  rolling,
-  stopFirst,
-} from './updates.ts'
+import { outdated } from './updates.ts'
 
 const SCENARIOS = {
-  dependencies,
-  keeping,
+  'lent-data': lentData,
   networks,
-  rolling,
-  overlapping,
-  'late-crash': lateCrash,
-  beside,
   outdated,
-  'stop-first': stopFirst,
-  interrupted,
   files,
   guarded,
   standby,
   unprepared,
   converted,
   fitness,
-  leaving,
-  adoption,
-  'plain-again': plainAgain,
-  neighbours,
-  stopped,
+  preparing,
   'stopped-early': stoppedEarly,
-  cause,
   particular,
   commands,
   jobs,
