@@ -26,7 +26,7 @@ const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
   ],
   // This also happens while another host prunes the repository, so it is worth another attempt.
   [
-    /<data\/\w+> does not exist|not found in (repository|(the )?index)|packs from index missing/,
+    /<data\/\w+> does not exist|not found in (repository|(the )?index)|packs from index missing|Unknown blob/,
     'RESTIC_INCOMPLETE',
     DAMAGED,
   ],
