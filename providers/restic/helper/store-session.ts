@@ -113,8 +113,8 @@ export class StoreSession {
     const path = this.pathOf(type, id)
     await rm(path, { force: true })
     this.#transient.delete(path)
-    // After a power cut, no index or restic snapshot may come back whose data were deleted.
-    if (type === 'index' || type === 'snapshots') await syncFolder(dirname(path))
+    // After a power cut, no index or restic snapshot may come back whose data were deleted, and no lock that keeps other hosts out.
+    if (['index', 'snapshots', 'locks'].includes(type)) await syncFolder(dirname(path))
   }
 
   /** Moves a pack to where restic does not look. */
