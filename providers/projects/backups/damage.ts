@@ -51,7 +51,11 @@ export async function noteDamage(
             : [],
         )
         const facts = { ...state.facts, [`damage/${target.id}`]: randomBytes(4).toString('hex') }
-        return withResults({ ...state, facts }, disproved, () => failure)
+        // The input is kept, so that the repair, which changes it, makes the verification due at once.
+        return withResults({ ...state, facts }, disproved, (key) => ({
+          ...failure,
+          input: taskStateOf(state, key).last?.input,
+        }))
       },
       { signal },
     )
