@@ -12,6 +12,7 @@ import { adaptModules } from './node/loader.ts'
 import { replaceSockets } from './node/net.ts'
 import { replaceProcess } from './node/process.ts'
 import { replaceRandomness } from './node/randomness.ts'
+import { replaceSqlite } from './node/sqlite.ts'
 import { replaceThreads } from './node/threads.ts'
 import { replaceTime } from './node/time.ts'
 import { replaceTls } from './node/tls.ts'
@@ -30,6 +31,7 @@ replaceTls()
 replacePrograms()
 replaceExecutable()
 replaceForeignCalls()
+replaceSqlite()
 replaceThreads()
 replaceCompression()
 watchForEscapes()

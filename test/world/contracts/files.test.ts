@@ -6,6 +6,7 @@ import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import t from 'tap'
+import { FileLock } from '../../../runtime/file-lock.ts'
 import { seededRandom } from '../../seeded-random.ts'
 import { outcome, sameInBoth } from './contract.ts'
 
@@ -105,5 +106,16 @@ t.test('a watcher of a folder hears of a new name', async (t) => {
     const watcher = fs.watch(folder)
     fs.mkdirSync(join(folder, 'new'))
     return await once(watcher, 'change').finally(() => watcher.close())
+  })
+})
+
+t.test('a file has one lock at a time', async (t) => {
+  await sameInBoth(t, async (folder) => {
+    const [first, second, path] = [new FileLock(), new FileLock(), `${folder}/lock`]
+    const taken = [await first.take(path), await second.take(path), await second.take(path)]
+    first.release()
+    taken.push(await second.take(path), await first.take(path))
+    second.release()
+    return taken
   })
 })
