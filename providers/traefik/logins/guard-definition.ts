@@ -1,13 +1,12 @@
 /* Identifies what the labels of a project have defined under the name of a guard. The labels themselves may hold password hashes. */
 
-import { hash } from 'node:crypto'
 import type { Labels } from '../syntax/labels.ts'
 
 /** A middleware of a project's labels that may decide who gets in. */
 export interface GuardDefinition {
   /** Such as `http.middlewares.login`. */
   readonly key: string
-  /** One {@link definitionDigest} for each way in which the services of a version write it. A token that only reads a project must not see them. */
+  /** One `definitionDigest` for each way in which the services of a version write it. A token that only reads a project must not see them. */
   readonly digests: readonly string[]
   /** Of a chain: its guards, with those of the project's chains within it. */
   readonly members?: readonly string[]
@@ -37,18 +36,6 @@ export type GuardLabels = (
 /** Tells whether a label belongs to the object with this key. */
 export function isLabelOf(key: string, label: string): boolean {
   return label.toLowerCase().startsWith(`traefik.${key}.`.toLowerCase())
-}
-
-/** Returns a text that two sets of labels share if they define the object with this key alike. */
-export function definitionDigest(
-  project: string,
-  key: string,
-  labels: Iterable<readonly [string, string]>,
-): string {
-  const own = [...labels].flatMap(([label, value]) =>
-    isLabelOf(key, label) ? `${label.toLowerCase()}=${value.trim()}` : [],
-  )
-  return hash('sha256', JSON.stringify([project, ...own.sort()]), 'base64url').slice(0, 22)
 }
 
 /** Returns the name of a guard, as routers write it. */

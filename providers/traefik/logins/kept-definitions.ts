@@ -18,13 +18,8 @@ import { NAMED_ORIGIN } from '../targets/targets.ts'
 import type { TraefikDocument } from '../view/served.ts'
 import { type Call, callOf, callsInLabels } from './calls.ts'
 import type { CallFacts } from './copies.ts'
-import {
-  definitionDigest,
-  type GuardDefinition,
-  type GuardLabels,
-  isLabelOf,
-  type WrittenGuard,
-} from './guard-definition.ts'
+import { definitionDigest } from './definition-digest.ts'
+import { type GuardDefinition, type GuardLabels, isLabelOf, type WrittenGuard } from './guard-definition.ts'
 import type { KeptGuards } from './kept-guards.ts'
 import { DEFINITIONS } from './users.ts'
 

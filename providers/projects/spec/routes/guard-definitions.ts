@@ -2,11 +2,8 @@
 
 import type { Formula } from '../../../compose/formula.ts'
 import { entriesOf, formulaIn } from '../../../compose/values.ts'
-import {
-  definitionDigest,
-  type GuardDefinition,
-  isLabelOf,
-} from '../../../traefik/logins/guard-definition.ts'
+import { definitionDigest } from '../../../traefik/logins/definition-digest.ts'
+import { type GuardDefinition, isLabelOf } from '../../../traefik/logins/guard-definition.ts'
 import { isGuard } from '../../../traefik/syntax/guards.ts'
 import type { LoadedProject } from '../load.ts'
 import { type Labelled, leavesOf, objectsOf, visibleServicesOf } from './declared.ts'
