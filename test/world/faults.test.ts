@@ -5,7 +5,6 @@ import { existsSync } from 'node:fs'
 import { open, rename, statfs, writeFile } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Worker } from 'node:worker_threads'
 import t from 'tap'
 import type { Host } from './kernel/host.ts'
 import type { World } from './kernel/world.ts'
@@ -143,7 +142,7 @@ t.test('what the world lacks fails the scene, even if the caller catches the err
     /does not implement child_process.execSync/,
   )
   await t.rejects(
-    catching(() => new Worker('', { eval: true }).unref()),
+    catching(() => new MessageChannel().port1.close()),
     /does not implement what uses a real/,
   )
   await t.rejects(
