@@ -64,6 +64,8 @@ function judgePlain(facts: FolderFacts, name: Name, before: string): Partial<Fol
   if (own?.wasMoved && own.key === key) return { moves: movesOf(facts, before, path) }
   // A first deploy adopts the folder anyway.
   if (record === undefined || found !== null) return {}
+  // A move to another host has set the data aside here, so the folder of this deploy is only a checkout.
+  if (!record.homes.some((home) => home.node === node)) return {}
   if (owners.length > 0 || !isGone(facts, key, { path: before })) return {}
   if (!hasFiles(seen)) return judgeLost(facts, name, before)
   if (isAccepted) return { moves: movesOf(facts, before, path) }
