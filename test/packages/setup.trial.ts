@@ -109,7 +109,9 @@ async function offers(t: Test, host: Host): Promise<void> {
   await until(() => host.must('ip address | grep 10.0.0.50/'))
   const after = await host.must(STATE)
   await host.must('constellation init --access --docker --traefik --address 10.0.0.50 --domain example.com')
-  t.equal(await host.must(STATE), after, 'a repeated init changes nothing')
+  const [head, founded, rest] = (await host.must(STATE)).split(/(^.*constellation.yaml.founded\n)/m)
+  t.ok(founded, 'its first invitation marks the host as the founder')
+  t.equal(head + rest, after, 'a repeated init changes nothing else')
 }
 
 async function mends(t: Test, host: Host, line: string): Promise<void> {
