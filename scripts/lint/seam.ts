@@ -51,9 +51,10 @@ const BEYOND = [
   'agent/telemetry/cpu-profile.ts',
   'discovery/health/probes/h2-probe.ts',
   'providers/floating-address/connections.ts',
-  'providers/restic/helper/excluded.ts',
   'runtime/file-lock.ts',
 ]
+/** Files whose call of `execFileSync` the world imitates. */
+const WAITING = ['providers/restic/helper/excluded.ts']
 /** Files whose state only saves work, so that processes may share it. */
 const CACHES = [
   'agent/http/filter/regex.ts',
@@ -81,7 +82,7 @@ export function* seamProblems(
     if (HELPERS.test(file) || BEYOND.includes(file) || file.startsWith('agent/ui/page/')) continue
     for (const [, name = ''] of text.matchAll(MODULE))
       if (!WITHIN.has(name)) yield `${file} uses node:${name}, which the simulated world does not replace`
-    if (WAITS_FOR_PROGRAM.test(text))
+    if (WAITS_FOR_PROGRAM.test(text) && !WAITING.includes(file))
       yield `${file} waits for a program, which the simulated world cannot: use spawn or execFile`
     for (const [, variable, constant] of CACHES.includes(file) ? [] : text.matchAll(STATE)) {
       const name = variable ?? constant ?? ''

@@ -10,7 +10,7 @@ import { installConstellation } from './programs/constellation.ts'
 import { DOCKER_GID } from './programs/docker/daemon.ts'
 import { installDocker } from './programs/docker/docker.ts'
 import { registryOf } from './programs/docker/registry.ts'
-import { installDockerCommand } from './programs/docker-command.ts'
+import { installDockerCommand } from './programs/docker-command/command.ts'
 import { Systemd, type Unit } from './programs/systemd.ts'
 import { TRAEFIK } from './programs/traefik/traefik.ts'
 

@@ -10,7 +10,7 @@ export function writeImage(folder: string): string {
   const root = join(folder, 'root')
   for (const path of ['bin', 'www', 'tmp']) mkdirSync(join(root, path), { recursive: true })
   copyFileSync(BUSYBOX, join(root, 'bin/busybox'))
-  for (const name of ['sh', 'httpd', 'sleep', 'test', 'touch', 'rm'])
+  for (const name of ['sh', 'httpd', 'sleep', 'test', 'touch', 'rm', 'ls'])
     symlinkSync('busybox', join(root, 'bin', name))
   writeFileSync(join(root, 'www/index.html'), 'ok\n')
   const file = join(folder, 'image.tar')

@@ -9,7 +9,7 @@ t.test('a way out of the world, and state that agents would share, are refused',
   const refused = {
     "import cluster from 'node:cluster'": /uses node:cluster/,
     "const { connect } = await import('node:http2')": /uses node:http2/,
-    "const sqlite = process.getBuiltinModule('node:sqlite')": /uses node:sqlite/,
+    "const sqlite = process.getBuiltinModule('node:wasi')": /uses node:wasi/,
     "const { status } = spawnSync('ip')": /waits for a program/,
     'let count = 0': /keeps state in count/,
     'export const pending = new Map<string, Promise<void>>()': /keeps state in pending/,

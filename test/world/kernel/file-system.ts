@@ -75,11 +75,13 @@ export interface Clocks {
  * content of a file reaches it only with a sync of that file. Both get there by themselves after a while.
  */
 export class FileSystem {
-  readonly type: 'ext4' | 'tmpfs' | 'btrfs'
+  readonly type: 'ext4' | 'tmpfs' | 'btrfs' | 'nfs4'
   readonly device: number
   readonly root: Inode
   readonly wallMs: () => number
   bytesMax: number
+  /** How often a folder has got a new name. */
+  renamedFolders = 0
   /** The number of the newest inode. */
   protected lastNumber: number
   readonly #nowMs: () => number

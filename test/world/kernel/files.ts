@@ -7,6 +7,7 @@ const { O_APPEND, O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_RDWR, O_TRUNC, O_W
   constants
 const LINKS_MAX = 40
 const NAME_BYTES_MAX = 255
+const BEHIND_ROOT = /^\/proc\/(\d+)\/root(\/.*)?$/s
 const BEHIND_DESCRIPTOR = /^\/proc\/(self|\d+)\/fd\/(\d+)(?:$|\/(.*))/s
 
 /** The tree of files that a process sees: a root, and what is mounted on its directories and files. */
@@ -49,7 +50,7 @@ export class Files {
   umask = 0o022
   readonly mounts: Mounts
   readonly user: User
-  /** Finds the files of another process, for the paths below `/proc/PID/fd`. */
+  /** Finds the files of another process, for the paths below `/proc/PID/fd` and `/proc/PID/root`. Unlike in Linux, links stay within that root. */
   ofProcess: (pid: number) => Files | undefined = () => undefined
   readonly #open = new Map<number, OpenFile>()
   #lastDescriptor = 16
@@ -132,6 +133,7 @@ export class Files {
       [source.directory, source.name, undefined],
     )
     source.inode.changedMs = fileSystem.wallMs()
+    if (source.inode.kind === 'directory') fileSystem.renamedFolders++
   }
 
   /** Changes the mode, the owner or the times of an inode. */
@@ -230,6 +232,15 @@ export class Files {
 
   #place(path: string, syscall: string, follows: boolean): Place {
     if (path === '') throw fileError('ENOENT', syscall, path)
+    const absolute = path.startsWith('/') ? path : `${this.cwd}/${path}`
+    const [, pid, inner = '/'] = BEHIND_ROOT.exec(absolute) ?? []
+    const other = pid === undefined ? undefined : this.ofProcess(Number(pid))
+    if (other !== undefined)
+      return Object.assign(new Files(other.mounts, this.user), { ofProcess: other.ofProcess }).#place(
+        inner,
+        syscall,
+        follows,
+      )
     const { root } = this.mounts
     const { names, inodes, rest } = this.#beginning(path, syscall)
     const left = rest === '' ? [] : rest.split('/').reverse()

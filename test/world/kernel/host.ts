@@ -2,6 +2,7 @@ import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { FileSystem, type Inode } from './file-system.ts'
 import { Files, type Mounts } from './files.ts'
+import { mountTable } from './mount-table.ts'
 import { Stack } from './network.ts'
 import { Process, type ProcessOptions, type Program } from './process.ts'
 import { systemError } from './system-error.ts'
@@ -56,8 +57,10 @@ export class Host {
     this.disk = this.newFileSystem('ext4', DISK_BYTES)
     this.mounts = { root: this.disk.root, on: (point) => this.mounted.get(point)?.root }
     this.files = new Files(this.mounts, { uid: 0, gid: 0 })
+    this.files.ofProcess = (pid) => this.processes.get(pid)?.files
     this.stack = this.#newStack()
-    for (const folder of [...MEMORY_FOLDERS, '/root', '/home', '/srv', '/var/lib']) this.makeFolder(folder)
+    for (const folder of [...MEMORY_FOLDERS, '/root', '/home', '/srv', '/var/lib', '/var/log'])
+      this.makeFolder(folder)
     this.makeFolder('/tmp').mode = 0o1777
     this.writeFile('/etc/machine-id', `${world.hex(32)}\n`)
     this.writeFile('/etc/hostname', `${this.name}\n`)
@@ -108,6 +111,11 @@ export class Host {
     this.mounted.clear()
     this.containerStacks.clear()
     return () => this.boot()
+  }
+
+  /** Makes all that was written durable. */
+  sync(): void {
+    for (const { root } of [this.disk, ...this.mounted.values()]) root.fileSystem.sync()
   }
 
   /** Stops all processes, as a hypervisor does. Returns the function that lets them continue. */
@@ -162,7 +170,22 @@ export class Host {
   }
 
   mount(path: string, root: Inode): void {
-    this.mounted.set(this.files.find(path, 'mount'), { path, root, origin: root.fileSystem.originOf(root) })
+    const point = this.files.find(path, 'mount')
+    let [known, renames] = [path, this.disk.renamedFolders]
+    // A mount follows the folders above it to their new names.
+    const pathNow = (): string => {
+      if (renames !== this.disk.renamedFolders) known = this.#pathOf(point) ?? known
+      renames = this.disk.renamedFolders
+      return known
+    }
+    const origin = root.fileSystem.originOf(root)
+    this.mounted.set(point, {
+      root,
+      origin,
+      get path() {
+        return pathNow()
+      },
+    })
   }
 
   /** Makes a folder and those above it, as root. */
@@ -280,11 +303,20 @@ export class Host {
 
   #mountTable(): string {
     const { root } = this.disk
-    return [{ path: '/', root, origin: this.disk.originOf(root) }, ...this.mounted.values()]
-      .map(({ path, root: { fileSystem }, origin }, index) => {
+    const all = [{ path: '/', root, origin: this.disk.originOf(root) }, ...this.mounted.values()]
+    return mountTable(
+      all.map(({ path, root: { fileSystem }, origin }) => {
         const source = fileSystem.type === 'tmpfs' ? 'tmpfs' : `/dev/vda${fileSystem.device}`
-        return `${index + 1} 1 ${origin} ${path} rw - ${fileSystem.type} ${source} rw\n`
-      })
-      .join('')
+        return { origin, point: path, rest: `rw - ${fileSystem.type} ${source} rw` }
+      }),
+    )
+  }
+
+  #pathOf(wanted: Inode, folder = this.disk.root): string | undefined {
+    for (const [name, entry] of folder.entries) {
+      const rest = entry === wanted ? '' : this.#pathOf(wanted, this.mounts.on(entry) ?? entry)
+      if (rest !== undefined) return `/${name}${rest}`
+    }
+    return undefined
   }
 }

@@ -1,3 +1,4 @@
+import type { ExecFileSyncOptions } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { EventEmitter } from 'node:events'
 import { PassThrough } from 'node:stream'
@@ -9,7 +10,11 @@ import type { Host } from './host.ts'
 import type { Stack } from './network.ts'
 
 /** The code of an executable file. It runs as `process`, and resolves with the exit code. */
-export type Program = (args: readonly string[], process: Process) => Promise<number>
+export interface Program {
+  (args: readonly string[], process: Process): Promise<number>
+  /** Does its work without taking any time, for a caller of `execFileSync`. */
+  readonly atOnce?: (args: readonly string[], caller: Process, options: ExecFileSyncOptions) => void
+}
 
 export interface ProcessOptions {
   readonly env?: Readonly<Record<string, string | undefined>>
@@ -21,6 +26,8 @@ export interface ProcessOptions {
   readonly stack?: Stack
   /** Default: that of the process that starts it. */
   readonly group?: Group | null
+  /** Default: a pipe of its own. */
+  readonly stdin?: PassThrough
 }
 
 /** A control group. Only the processes of containers have one. */
@@ -60,7 +67,9 @@ export class Process {
   readonly group: Group | null
   readonly startedMs: number
   readonly random: () => number
-  readonly stdin = new PassThrough()
+  /** The process that has started it, which may be on another host. */
+  readonly parent = currentProcess()
+  readonly stdin: PassThrough
   readonly stdout = new PassThrough()
   readonly stderr = new PassThrough()
   /** The handlers of `process.on`. */
@@ -81,9 +90,10 @@ export class Process {
     this.pid = pid
     this.argv = argv
     this.env = { ...options.env }
+    this.stdin = options.stdin ?? new PassThrough()
     this.files = new Files(options.mounts ?? host.mounts, options.user ?? { uid: 0, gid: 0 })
     this.files.cwd = options.cwd ?? '/'
-    this.files.ofProcess = (other) => host.processes.get(other)?.files
+    this.files.ofProcess = host.files.ofProcess
     this.stack = options.stack ?? host.stack
     this.group = options.group === undefined ? (currentProcess()?.group ?? null) : options.group
     this.group?.add(this)

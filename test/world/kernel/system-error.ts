@@ -11,7 +11,12 @@ export function fileError(
 ): NodeJS.ErrnoException {
   const { errno, text } = ERRORS.get(code) ?? {}
   const paths = [path, dest].flatMap((each) => (each === undefined ? [] : ` '${each}'`)).join(' ->')
-  return Object.assign(new Error(`${code}: ${text}, ${syscall}${paths}`), {
+  // Most of these errors only mean that a file is absent, and a stack trace would cost more than the call.
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = 0
+  const error = new Error(`${code}: ${text}, ${syscall}${paths}`)
+  Error.stackTraceLimit = stackTraceLimit
+  return Object.assign(error, {
     ...{ errno, code, syscall },
     ...(path !== undefined && { path }),
     ...(dest !== undefined && { dest }),

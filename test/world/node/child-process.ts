@@ -1,4 +1,8 @@
-import childProcess, { type ExecFileOptions, type SpawnOptions } from 'node:child_process'
+import childProcess, {
+  type ExecFileOptions,
+  type ExecFileSyncOptions,
+  type SpawnOptions,
+} from 'node:child_process'
 import { EventEmitter } from 'node:events'
 import { PassThrough, type Readable, Writable } from 'node:stream'
 import { promisify } from 'node:util'
@@ -164,8 +168,19 @@ function execFilePromise(...args: unknown[]): Promise<unknown> {
   return Object.assign(promise, { child: Reflect.apply(childProcess.execFile, undefined, [...args, done]) })
 }
 
-/** Lets the processes of a world start the programs that are installed on their host. Nobody can wait for one synchronously. */
+function execFileSync(
+  process: Process,
+  name: string,
+  args: readonly string[],
+  options: ExecFileSyncOptions,
+): void {
+  const { atOnce = process.host.world.refuse(`waiting for ${name}`) } =
+    process.host.files.find(`/usr/bin/${name}`, 'spawn').program ?? {}
+  atOnce(args, process, options)
+}
+
+/** Lets the processes of a world start the programs that are installed on their host. */
 export function replacePrograms(): void {
-  replace(childProcess, { ...refusals(childProcess, 'child_process', []), spawn, execFile })
+  replace(childProcess, { ...refusals(childProcess, 'child_process', []), spawn, execFile, execFileSync })
   Object.defineProperty(childProcess.execFile, promisify.custom, { value: execFilePromise })
 }

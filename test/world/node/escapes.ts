@@ -17,6 +17,13 @@ export function watchForEscapes(): void {
   for (const name of ['generateKeyPair', 'hkdf', 'pbkdf2', 'randomFill', 'scrypt'])
     replace(crypto, { [name]: ({ host }) => host.world.refuse(`crypto.${name}`) })
   replace(SubtleCrypto.prototype, refusals(SubtleCrypto.prototype, 'crypto.subtle', []))
+  // The library for age then computes X25519 by itself.
+  replace(SubtleCrypto.prototype, {
+    importKey: ({ host }, _format, _key, { name }: { name: string }) =>
+      name === 'X25519'
+        ? Promise.reject(new DOMException(name, 'NotSupportedError'))
+        : host.world.refuse(`a key for ${name}`),
+  })
   // The real one goes through a `Blob`, whose reader is native.
   replace(consumers, {
     buffer: async (_, stream: AsyncIterable<Buffer | string>) =>

@@ -10,7 +10,7 @@ import { fileError } from '../kernel/system-error.ts'
 import { Dirent, Stats } from './stats.ts'
 
 const { O_APPEND, O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY, COPYFILE_EXCL } = constants
-const MAGIC = { ext4: 0xef53, tmpfs: 0x01021994, btrfs: 0x9123683e }
+const MAGIC = { ext4: 0xef53, tmpfs: 0x01021994, btrfs: 0x9123683e, nfs4: 0x6969 }
 
 export type Path = string | Buffer | URL
 /** A path, a descriptor, or a `FileHandle`. */

@@ -31,6 +31,7 @@ function compareKeys(
 /** Replaces TLS with a pre-shared key, which the sockets of the mesh use, by a plain connection between holders of the key. */
 export function replaceTls(): void {
   replace(tls, {
+    createSecureContext: () => ({}),
     connect(process, ...args: [Options, (() => void)?]) {
       const [options, connected] = args
       const { socket } = options

@@ -32,6 +32,7 @@ export function installConstellation(host: Host, systemd: Systemd): Unit {
     stopMs: 15_000,
     watchdogMs: 30_000,
     finalCodes: [78],
+    atShutdown: { argv: ['constellation', '__hand-over'], withinMs: 300_000 },
     prepare() {
       Object.assign(host.makeFolder('/var/lib/constellation'), USER, { mode: 0o700 })
       Object.assign(host.makeFolder('/run/constellation'), USER, { mode: 0o750 })

@@ -1,8 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { User } from '../kernel/files.ts'
 import type { Host } from '../kernel/host.ts'
-import type { Process } from '../kernel/process.ts'
+import { currentProcess, type Process } from '../kernel/process.ts'
+import { lookAt } from './docker/trees.ts'
 
 const RESTART_MS = 1000
+const REBOOT_MS = 10_000
 const NOTIFY_SOCKET = '/run/systemd/notify'
 
 /** What a unit file says. */
@@ -16,6 +19,8 @@ export interface UnitFile {
   readonly watchdogMs?: number
   /** Exit codes after which it is not started again. */
   readonly finalCodes?: readonly number[]
+  /** A command that a shutdown runs first if the unit is active, and its time limit. */
+  readonly atShutdown?: { readonly argv: readonly string[]; readonly withinMs: number }
   /** Makes its folders, and answers who runs it with which variables. */
   prepare?(): { readonly user: User; readonly env: Readonly<Record<string, string>> }
 }
@@ -41,15 +46,26 @@ export class Unit {
 
   /** Starts the process unless it runs. */
   launch(): void {
-    if (this.process !== null) return
     const host = this.#host
+    const isBarred = this.#dropIns('ConditionPathExists').some(
+      (path) => path.startsWith('!') === (lookAt(host.files, path.replace('!', '')) !== undefined),
+    )
+    if (this.process !== null || isBarred) return
     const { argv, notifies, watchdogMs, prepare } = this.file
     const { user, env } = prepare?.() ?? {}
     const notifying = {
       NOTIFY_SOCKET,
       ...(watchdogMs !== undefined && { WATCHDOG_USEC: String(watchdogMs * 1000) }),
     }
-    const process = host.spawn(argv, { ...(user && { user }), env: { ...env, ...(notifies && notifying) } })
+    const added = Object.fromEntries(
+      this.#dropIns('Environment').map((text) =>
+        (text.startsWith('"') ? JSON.parse(text) : text).split(/=(.*)/s),
+      ),
+    )
+    const process = host.spawn(argv, {
+      ...(user && { user }),
+      env: { ...env, ...added, ...(notifies && notifying) },
+    })
     this.process = process
     host.writeFile(`/proc/${process.pid}/status`, `Groups:\t${user?.groups?.join(' ') ?? ''}\n`)
     for (const stream of [process.stdout, process.stderr])
@@ -85,6 +101,15 @@ export class Unit {
     if (name === 'READY' && this.state === 'activating') this.#enter('active')
     if ((name === 'READY' || name === 'WATCHDOG') && this.state === 'active' && watchdogMs !== undefined)
       this.#killAfter(watchdogMs, 'SIGABRT')
+  }
+
+  /** Returns the values that the unit's drop-ins in /etc give a key. */
+  #dropIns(key: string): string[] {
+    const files =
+      lookAt(this.#host.files, `/etc/systemd/system/${this.name}.service.d`)?.entries.values() ?? []
+    return [...files].flatMap(
+      ({ content }) => content.toString().match(new RegExp(`(?<=^${key}=).+`, 'gm')) ?? [],
+    )
   }
 
   #killAfter(delayMs: number, signal: NodeJS.Signals): void {
@@ -135,6 +160,7 @@ export class Systemd {
   #process: Process | null = null
   /** The verb of the last job. */
   #job = ''
+  #isStopping = false
 
   constructor(host: Host) {
     this.#host = host
@@ -147,7 +173,12 @@ export class Systemd {
     })
     host.atBoot.push(() => {
       this.#process = host.start(['/sbin/init'], () => new Promise(() => {}))
+      this.#isStopping = false
       host.makeFolder('/run/systemd/system')
+      host.writeFile('/proc/self/cgroup', '').generate = () => {
+        const unit = this.#units.values().find(({ process }) => process === currentProcess())
+        return `0::/${unit === undefined ? 'user.slice' : `system.slice/${unit.name}.service`}\n`
+      }
       for (const unit of this.#units.values()) if (unit.isEnabled) unit.launch()
     })
   }
@@ -159,15 +190,23 @@ export class Systemd {
     return unit
   }
 
-  async #systemctl(args: readonly string[], process: Process): Promise<number> {
+  async #systemctl(given: readonly string[], process: Process): Promise<number> {
+    // No socket of the world starts its service, so it need not be stopped.
+    const args = given.filter((word) => !word.endsWith('.socket'))
     const [verb, name = ''] = args.filter((word) => !word.startsWith('-'))
     const unit = this.#units.get(name.replace(/\.service$/, ''))
     const print = (text: string, code = 0, stream = process.stdout): number => {
       if (text !== '') stream.write(`${text}\n`)
       return code
     }
-    if (verb === 'daemon-reload') return 0
-    if (verb === 'is-system-running') return print('running')
+    const line = args.join(' ')
+    if (verb === 'daemon-reload' || verb === 'reset-failed') return 0
+    if (verb === 'is-system-running') return this.#isStopping ? print('stopping', 1) : print('running')
+    if (line === 'poweroff' || line === 'reboot') return this.#beginShutdown(line === 'reboot')
+    if (line === `kill --kill-who=main --signal=KILL ${unit?.name}`) {
+      unit?.process?.kill('SIGKILL')
+      return 0
+    }
     if (verb === 'is-active') return print(unit?.state ?? 'inactive', unit?.state === 'active' ? 0 : 3)
     if (verb === 'is-enabled' && unit !== undefined)
       return unit.isEnabled ? print('enabled') : print('disabled', 1)
@@ -182,6 +221,28 @@ export class Systemd {
     if (verb === 'stop' || verb === 'restart') await unit.stop(process)
     if ((verb !== 'start' && verb !== 'restart') || (await unit.start(process))) return 0
     return print(`Job for ${unit.name}.service failed.`, 1, process.stderr)
+  }
+
+  #beginShutdown(reboots: boolean): number {
+    const host = this.#host
+    this.#isStopping = true
+    this.#job = 'stop'
+    host.writeFile('/run/nologin', '')
+    host.start(['/sbin/shutdown'], async (_, process) => {
+      const units = [...this.#units.values()]
+      for (const {
+        state,
+        file: { atShutdown },
+      } of units)
+        if (state === 'active' && atShutdown)
+          await Promise.race([host.run(atShutdown.argv), sleep(atShutdown.withinMs)])
+      await Promise.all(units.map((unit) => unit.stop(process)))
+      host.sync()
+      const boot = host.powerOff()
+      if (reboots) host.world.events.after(REBOOT_MS, boot)
+      return 0
+    })
+    return 0
   }
 
   #show(unit: Unit | undefined, args: readonly string[]): string {

@@ -2,7 +2,7 @@
 
 /** Uses each form that the fake reads. */
 export const FILES = {
-  '.env': "TAG=7\nQUOTED='to$ken$$ü'\n",
+  '.env': "\uFEFFTAG=7\nQUOTED='to$ken$$ü'\n",
   'web.env': '# A comment\nexport E=1\nF="a b $E"\nG=$GIVEN # too\nB=beaten\nEMPTY=\n',
   'compose.yaml': `
 x-constellation: { given: "\${GIVEN}" }
@@ -63,6 +63,8 @@ volumes: { data: , unused: , outer: { external: true, name: other } }
 secrets: { key: { file: ./key }, token: { environment: GIVEN }, known: { external: true } }
 configs: { inline: { content: "costs $$5 and \${GIVEN}" } }
 `,
+  'outer.yaml': 'include: [inner.yaml]\nservices: { a: { image: app, volumes: [kept:/kept] } }',
+  'inner.yaml': 'services: { b: { image: "app:$TAG", env_file: web.env } }\nvolumes: { kept: }',
   'override.yaml': `
 services:
   web: { entrypoint: [c], environment: { B: 3 }, ports: ["8081:80", 90], volumes: ["./other:/x"], healthcheck: { test: [CMD, x] } }

@@ -37,6 +37,7 @@ function configs({ folder, compose }: Site): Promise<unknown[]> {
   return Promise.all([
     config('--file compose.yaml'),
     config('--file compose.yaml --file override.yaml --file -', { 'x-values': { QUOTED: `\${QUOTED?}` } }),
+    config('--file outer.yaml'),
     ...REFUSED.map((web) => config('--file -', { services: { web } })),
   ])
 }

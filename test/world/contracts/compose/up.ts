@@ -13,6 +13,7 @@ export interface Site {
 }
 
 const USUAL = { image: IMAGE, pull_policy: 'never', command: ['/bin/sleep', '600'], stop_signal: 'SIGKILL' }
+const GRANTS = { secrets: { key: { file: './key' } }, configs: { said: { content: 'hello' } } }
 const CONFIG = 'Cmd Entrypoint Env User WorkingDir ExposedPorts Healthcheck StopSignal StopTimeout Labels'
 const HOST_CONFIG = `NetworkMode PortBindings RestartPolicy Init ReadonlyRootfs CgroupParent Tmpfs ExtraHosts Dns DnsSearch DnsOptions
   Memory MemoryReservation NanoCpus VolumesFrom PidMode`
@@ -85,7 +86,7 @@ export async function creations(site: Site): Promise<unknown[]> {
   ]
 }
 
-/** Runs `up -d` as a user does, again, and with a changed service. Returns the containers, and which of them have stayed. */
+/** Runs `up -d` as a user does, again, and with a changed service, and then `down`. Returns the containers, and what has stayed. */
 export async function plainRuns(site: Site): Promise<unknown[]> {
   const seen: unknown[] = []
   let before: readonly string[] = []
@@ -94,15 +95,28 @@ export async function plainRuns(site: Site): Promise<unknown[]> {
     const web = {
       ...USUAL,
       environment: { MARK: mark },
+      ...{ volumes: ['/anonymous'], secrets: ['key'], configs: ['said'] },
       depends_on: { db: { condition: 'service_healthy' } },
     }
-    writeFileSync(`${site.folder}/compose.yaml`, JSON.stringify({ services: { db, web } }))
+    writeFileSync(`${site.folder}/compose.yaml`, JSON.stringify({ services: { db, web }, ...GRANTS }))
+    writeFileSync(`${site.folder}/key`, 'sesame')
     const result = await site.compose('-p plain up -d')
-    const ids = (await listed(site, 'plain')).map(({ Id }) => Id)
+    const ids = (await listed(site, 'plain')).flatMap(({ Id, Mounts }) => [
+      Id,
+      ...Mounts.flatMap(({ Name }) => Name ?? []),
+    ])
     seen.push([result, await inspections(site, 'plain'), ids.map((id) => before.includes(id))])
     before = ids
   }
-  return seen
+  const isThere = (path: string): Promise<boolean> => site.ask(`GET ${path}`).then(Boolean, () => false)
+  const result = await site.compose('-p plain down')
+  return [
+    ...seen,
+    result,
+    await listed(site, 'plain'),
+    await isThere('/networks/plain_default'),
+    await isThere(`/volumes/${before.at(-1)}`),
+  ]
 }
 
 async function listed({ ask }: Site, project: string): Promise<Docker.ContainerInfo[]> {

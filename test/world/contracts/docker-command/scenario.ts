@@ -8,17 +8,12 @@ import { REQUESTS_HEADER } from '../../../../providers/traefik/targets/own-objec
 import { RealEngine } from '../../../real/docker/engine.ts'
 import { until } from '../../../until.ts'
 import { Server } from '../../cluster.ts'
-import type { Program } from '../../kernel/process.ts'
 import { dockerOf } from '../../programs/docker/docker.ts'
+import { BUSYBOX } from '../../programs/tools/busybox.ts'
 import { simulate } from '../../simulate.ts'
 
 const IMAGE = 'localhost/bb:1'
-const SCRIPT = 'echo one; echo two; exec sleep 600'
-/** Stands for BusyBox's shell, which ends at once for any script but that one. */
-const SHELL: Program = async ([, script], { stdout }) => {
-  stdout.write('one\ntwo\n')
-  return script === SCRIPT ? new Promise(() => {}) : 0
-}
+const SCRIPT = 'echo one; echo two; sleep 600'
 
 /** Leads a container with the arguments of Traefik's through its life, and returns what the product reads on the way. */
 async function observe(socket: string, folder: string): Promise<unknown[]> {
@@ -72,11 +67,38 @@ async function observe(socket: string, folder: string): Promise<unknown[]> {
     await docker('container inspect web'),
     /^sha256:/.test(JSON.parse(await docker(`image inspect ${IMAGE}`))[0].Id),
     await docker('image inspect localhost/absent:1'),
+    ...(await byHand(docker)),
+  ]
+}
+
+/** What the users of the tester of the data type. */
+async function byHand(
+  docker: (line: string, ...more: readonly string[]) => Promise<string>,
+): Promise<unknown[]> {
+  const status = (): Promise<string> =>
+    docker('inspect -f', '{{.Config.Image}} {{.State.Status}} {{.State.ExitCode}}', 'db')
+  const count = async (line: string): Promise<number> => (await docker(line)).match(/\w+/g)?.length ?? 0
+  const run =
+    'run -d --name db --label a=b --network none --stop-signal KILL -v used:/data localhost/other:2 sh -c'
+  return [
+    await docker(`tag ${IMAGE} localhost/other:2`),
+    ...(await Array.fromAsync(['used', 'unused'], (name) => docker(`volume create ${name}`))),
+    await docker(run, "trap 'exit 3' USR1; touch /data/ready; sleep 1d & wait"),
+    await until(async () => (await docker('exec db ls /data')) === 'ready'),
+    [await count('ps -q -f label=a=b'), await count('ps -q -f label=a=b --filter label=c=d')],
+    await docker('kill -s USR1 db'),
+    await until(async () => (await status()) === 'localhost/other:2 exited 3'),
+    [await count('ps -q -f volume=used'), await count('ps -aq -f volume=used')],
+    await docker('volume prune -f').then(() => docker('volume ls -q --filter name=used')),
+    await docker('system prune -f --volumes').then(() => docker('volume ls -q')),
+    await status(),
+    await docker('rmi localhost/other:2').then(() => docker('image inspect localhost/other:2')),
+    await docker('system prune -af --volumes').then(() => docker(`image inspect ${IMAGE}`)),
   ]
 }
 
 t.setTimeout(300_000)
-t.test('the forms with which --traefik runs its container', { timeout: 290_000 }, async (t) => {
+t.test('the forms of --traefik and of users', { timeout: 290_000 }, async (t) => {
   // Some machines let no process raise its limits to those that the engine gives by default.
   const limits = ['nofile', 'nproc'].map((name) => `--default-ulimit=${name}=1024:1024`)
   const engine = new RealEngine('docker', ['--iptables=false', ...limits])
@@ -86,7 +108,7 @@ t.test('the forms with which --traefik runs its container', { timeout: 290_000 }
   const real = await observe(engine.socket, t.testdir())
   await simulate(async (world) => {
     const { host } = new Server(world, 'n1', { docker: true })
-    dockerOf(host).addImage(IMAGE, { programs: { '/bin/sh': SHELL } })
+    dockerOf(host).addImage(IMAGE, BUSYBOX)
     host.makeFolder('/srv/contract')
     await until(() => dockerOf(host).ask('GET /version'))
     t.strictSame(await host.call(() => observe('/run/docker.sock', '/srv/contract')), real)

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -19,7 +19,7 @@ const UP: Readonly<Record<string, boolean>> = {
   'up -d': true,
 }
 
-/** Installs `docker-compose`, with the commands that the product runs, and `up -d` for a user who runs it by hand. */
+/** Installs `docker-compose`, with the commands that the product runs, and `up -d` and `down` for a user who runs it by hand. */
 export function installCompose(host: Host): void {
   host.install('/usr/bin/docker-compose', async (args, process) => {
     await sleep(START_MS)
@@ -49,15 +49,18 @@ async function compose(words: string[], { env, stdin, files: { cwd } }: Process)
   if (files.length === 0) files.push(posix.join(cwd, 'compose.yaml'))
   const [first = '-'] = files
   const folder = first === '-' ? cwd : posix.dirname(first)
+  if (first !== '-' && !existsSync(first))
+    throw new ComposeFailure('no configuration file provided: not found')
   const texts = await Promise.all(
     files.map((file) => (file === '-' ? text(stdin) : readFileSync(file, 'utf8'))),
   )
   const project = loadProject(name ?? posix.basename(folder), texts, folder, env)
   if (command === 'config --format json')
     return `${JSON.stringify(project, sorted).replaceAll('$', () => '$$')}\n`
-  const starts = UP[command] ?? refuse(`the command ${command}`)
+  const starts = command !== 'down' && (UP[command] ?? refuse(`the command ${command}`))
   const socket = env.DOCKER_HOST?.replace('unix://', '') ?? '/var/run/docker.sock'
-  await new Up(project, { socket, folder, files, starts }).run()
+  const up = new Up(project, { socket, folder, files, starts })
+  await (command === 'down' ? up.takeDown() : up.run())
   return ''
 }
 

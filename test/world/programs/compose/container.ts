@@ -23,13 +23,13 @@ const CHECK_TIMES = { interval: 'Interval', timeout: 'Timeout', start_period: 'S
 export function creationRequest(project: Project, key: string, name: string, labels: Fields): Fields {
   const service = project.services[key] as ModelService
   const { environment = {}, ports = [], expose = [], healthcheck, stop_grace_period } = service
-  const { network_mode, pid, ipc, links, secrets, configs, volumes_from = [] } = service
+  const { network_mode, pid, ipc, links, secrets = [], volumes_from = [] } = service
   if (
-    [links, secrets, configs, service.deploy?.restart_policy].some(Boolean) ||
+    [links, service.deploy?.restart_policy].some(Boolean) ||
     [network_mode, pid, ipc].some((mode) => mode?.startsWith('service:')) ||
     volumes_from.some((from) => !from.startsWith('container:'))
   )
-    refuse(`a container with links, secrets, configs, a restart_policy or parts of another service`)
+    refuse(`a container with links, a restart_policy or parts of another service`)
   const [first] = endpointsOf(project, key, name)
   const exposed = [
     ...ports.map(portName),
@@ -48,7 +48,7 @@ export function creationRequest(project: Project, key: string, name: string, lab
     }),
     HostConfig: {
       ...hostConfig(service),
-      ...mounts(project, service.volumes ?? []),
+      ...mounts(project, [...(service.volumes ?? []), ...secrets.map((each) => secretMount(project, each))]),
       NetworkMode: network_mode ?? first?.[0],
     },
     NetworkingConfig: { EndpointsConfig: Object.fromEntries(first ? [first] : []) },
@@ -95,6 +95,14 @@ function hostConfig(service: ModelService): Fields {
     ...(limits?.cpus !== undefined && { NanoCpus: Number(limits.cpus) * 1e9 }),
     ...(reservations?.memory !== undefined && { MemoryReservation: Number(reservations.memory) }),
   }
+}
+
+function secretMount(
+  { secrets }: Project,
+  { source, target = source }: { source: string; target?: string },
+): ModelMount {
+  const file = secrets?.[source]?.file ?? refuse('a secret without a file')
+  return { type: 'bind', source: file, target, read_only: true, bind: { create_host_path: false } }
 }
 
 /** Compose uses `Binds`, for which the engine creates a missing folder, unless an option needs `Mounts`. */

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { parse } from 'yaml'
 import type { Model, ModelService } from '../../../../providers/projects/runner/plan/model.ts'
@@ -69,11 +69,21 @@ function readFile(text: string, scope: Scope): Fields {
   if (/!(reset|override)\b/.test(text)) refuse('a tag of YAML')
   // Go's YAML reads a number with a leading zero as octal.
   const written = parse(text.replace(/(?<=\bmode: )0(?=\d)/g, '0o'), { merge: true })
-  const file = interpolated(written, scope.variables, []) as Fields
+  const { include = [], ...file } = interpolated(written, scope.variables, []) as Fields
   const extensions = Object.keys(file).filter((key) => key.startsWith('x-'))
   demandOnly(file, ['name', 'services', ...Object.keys(REFERENCES), ...extensions], 'a file')
   const services = (file.services ?? {}) as Record<string, Fields>
-  return { ...file, services: mapValues(services, (service) => longForms(service, scope)) }
+  const own = { ...file, services: mapValues(services, (service) => longForms(service, scope)) }
+  return (include as unknown[]).reduce<Fields>(
+    (all, name) => merged(included(name, scope), all) as Fields,
+    own,
+  )
+}
+
+function included(name: unknown, scope: Scope): Fields {
+  if (typeof name !== 'string' || name.includes('/'))
+    refuse('an include from another folder, or with options')
+  return readFile(readFileSync(`${scope.folder}/${name}`, 'utf8'), scope)
 }
 
 function interpolated(value: unknown, variables: Variables, path: readonly string[]): unknown {

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type Docker from 'dockerode'
 import type { ModelNetwork, ModelService } from '../../../../providers/projects/runner/plan/model.ts'
 import { httpRequest } from '../../../../runtime/http-request.ts'
+import { TAR_END, tarHeader, tarPadding } from '../../../../runtime/tar-header.ts'
 import { creationRequest, endpointsOf, renamed } from './container.ts'
 import { ComposeFailure, demandOnly, refuse } from './failure.ts'
 import type { Project } from './project.ts'
@@ -25,7 +26,7 @@ export interface UpOptions {
   readonly starts: boolean
 }
 
-/** One run of `up`. It never pulls, and never scales down. */
+/** One run of `up` or `down`. It never pulls, and never scales down. */
 export class Up {
   readonly #project: Project
   readonly #options: UpOptions
@@ -49,6 +50,26 @@ export class Up {
         for (const id of this.#containers.get(other) ?? []) await this.#awaitCondition(id, condition)
       for (const id of ids) await this.#ask(`POST /containers/${id}/start`)
     }
+  }
+
+  /** Removes the containers of the file's services, and its networks that nothing else uses. @throws ComposeFailure */
+  async takeDown(): Promise<void> {
+    const { services, networks = {} } = this.#project
+    for (const key of Object.keys(services).sort())
+      for (const each of await this.#existing(key)) await this.#remove(each)
+    for (const { name, external } of Object.values(networks)) {
+      const found = external
+        ? null
+        : await this.#ask<Docker.NetworkInspectInfo>(`GET /networks/${name}`, undefined, 404)
+      if (found?.Labels?.[`${LABEL}.project`] === this.#project.name)
+        await this.#ask(`DELETE /networks/${name}`, undefined, 403)
+    }
+  }
+
+  async #existing(key: string): Promise<Docker.ContainerInfo[]> {
+    const label = [`project=${this.#project.name}`, `service=${key}`, 'oneoff=False', 'config-hash']
+    const filters = encodeURIComponent(JSON.stringify({ label: label.map((each) => `${LABEL}.${each}`) }))
+    return (await this.#ask<Docker.ContainerInfo[]>(`GET /containers/json?all=1&filters=${filters}`)) ?? []
   }
 
   async #ensure(kind: 'network' | 'volume', key: string, resource: ModelNetwork): Promise<void> {
@@ -80,24 +101,27 @@ export class Up {
     const { scale, ...service } = this.#project.services[key] as ModelService
     for (const other of Object.keys(service.depends_on ?? {})) await this.#create(other)
     const wanted = scale ?? service.deploy?.replicas ?? 1
-    const label = [`project=${this.#project.name}`, `service=${key}`, 'oneoff=False', 'config-hash']
-    const filters = encodeURIComponent(JSON.stringify({ label: label.map((each) => `${LABEL}.${each}`) }))
-    const existing =
-      (await this.#ask<Docker.ContainerInfo[]>(`GET /containers/json?all=1&filters=${filters}`)) ?? []
+    const existing = await this.#existing(key)
     if (existing.length > wanted) refuse(`the removal of surplus containers of ${key}`)
     const numberOf = ({ Labels }: Docker.ContainerInfo): number => Number(Labels[`${LABEL}.container-number`])
     const ids: string[] = []
     for (const each of existing) {
       const isKept = !this.#options.starts || each.Labels[`${LABEL}.config-hash`] === digest(service)
       if (!isKept) await this.#remove(each)
-      ids.push(isKept ? each.Id : await this.#add(key, service, numberOf(each)))
+      ids.push(isKept ? each.Id : await this.#add(key, service, numberOf(each), each.Mounts))
     }
     for (let number = Math.max(0, ...existing.map(numberOf)) + 1; ids.length < wanted; number++)
       ids.push(await this.#add(key, service, number))
     this.#containers.set(key, ids)
   }
 
-  async #add(key: string, service: ModelService, number: number): Promise<string> {
+  /** @param former the mounts of the container that it replaces, whose anonymous volumes it takes over */
+  async #add(
+    key: string,
+    service: ModelService,
+    number: number,
+    former: Docker.ContainerInfo['Mounts'] = [],
+  ): Promise<string> {
     const { folder, files } = this.#options
     const image = await this.#ask<{ Id: string }>(`GET /images/${service.image}/json`, undefined, 404)
     if (image === null && service.pull_policy !== 'never') refuse(`the pull of ${service.image}`)
@@ -107,14 +131,27 @@ export class Up {
       ...{ 'project.working_dir': folder, 'project.config_files': files.join() },
     })
     const request = creationRequest(this.#project, key, name, labels)
+    for (const mount of (request.HostConfig as Docker.HostConfig).Mounts ?? [])
+      mount.Source ??= former.find(({ Destination }) => Destination === mount.Target)?.Name as string
     const { Id } = (await this.#ask(`POST /containers/create?name=${name}`, request)) as { Id: string }
     for (const [network, EndpointConfig] of endpointsOf(this.#project, key, name).slice(1))
       await this.#ask(`POST /networks/${network}/connect`, { Container: Id, EndpointConfig })
+    for (const { source, target = `/${source}` } of service.configs ?? []) {
+      const content = Buffer.from(
+        this.#project.configs?.[source]?.content ?? refuse('a config without content'),
+      )
+      const archive = [
+        tarHeader(target.slice(1), content.length, 0),
+        content,
+        tarPadding(content.length),
+        TAR_END,
+      ]
+      await this.#ask(`PUT /containers/${Id}/archive?path=/`, Buffer.concat(archive))
+    }
     return Id
   }
 
-  async #remove({ Id, Mounts }: Docker.ContainerInfo): Promise<void> {
-    if (Mounts.some(({ Name = '' }) => /^[\da-f]{64}$/.test(Name))) refuse('handing on an anonymous volume')
+  async #remove({ Id }: Docker.ContainerInfo): Promise<void> {
     await this.#ask(`POST /containers/${Id}/stop`)
     await this.#ask(`DELETE /containers/${Id}`)
   }
@@ -144,7 +181,9 @@ export class Up {
     const { socket } = this.#options
     const { status, text } = await httpRequest(`http://docker${path}`, {
       method,
-      ...(body && { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }),
+      ...(Buffer.isBuffer(body)
+        ? { body }
+        : body && { body: JSON.stringify(body), headers: { 'content-type': 'application/json' } }),
       ...{ timeoutMs: 3_600_000, bytesMax: 1 << 24, connection: { createConnection: () => connect(socket) } },
     }).catch(({ message }) => {
       throw new ComposeFailure(`failed to connect to the docker API at unix://${socket}: ${message}`)

@@ -25,7 +25,9 @@ export function interpolate(text: string, variables: Variables, place: string): 
 /** Reads an env file whose values have one line each, and no backslash between double quotes. */
 export function readEnvFile(path: string, outer: Variables): Record<string, string> {
   const values: Record<string, string> = {}
-  for (const line of readFileSync(path, 'utf8').split('\n')) {
+  for (const line of readFileSync(path, 'utf8')
+    .replace(/^\uFEFF/, '')
+    .split('\n')) {
     if (/^\s*(#|$)/.test(line)) continue
     const [, name = '', literal, quoted, bare = ''] =
       ASSIGNMENT.exec(line.trim()) ?? refuse(`the line ${line} of an env file`)

@@ -102,6 +102,24 @@ export class Docker {
     this.#engine.observers.add(hear)
   }
 
+  /** Notes the engine's records while its host is off. Returns the function that brings them back, as `rememberFolders` does for the files. */
+  remember(): () => void {
+    const { containers, images, networks, volumes } = this.#engine
+    const maps = [containers, networks.all, volumes.all, ...images.records].map(
+      (map) => [map as Map<string, unknown>, [...map]] as const,
+    )
+    const states = this.containers().map(
+      (container) => [container, { ...container, hostConfig: { ...container.hostConfig } }] as const,
+    )
+    return () => {
+      for (const [map, entries] of maps) {
+        map.clear()
+        for (const [key, value] of entries) map.set(key, value)
+      }
+      for (const [container, state] of states) Object.assign(container, state)
+    }
+  }
+
   /** Turns `live-restore` on or off, which holds from the next start of the daemon. */
   setLiveRestore(isOn: boolean): void {
     this.host.writeFile('/etc/docker/daemon.json', JSON.stringify({ 'live-restore': isOn }))

@@ -52,13 +52,14 @@ export function build(world: World, image: Image): Built {
     const numbers = Object.entries(programs).map(([path, program]) => [path, numberOf(program)])
     return JSON.stringify({ files, folders, programs: Object.fromEntries(numbers) })
   })
-  const file: ImageFile = {
-    architecture: 'amd64',
-    os: 'linux',
-    created: new Date(world.beganMs).toISOString(),
-    config: Object.assign({}, ...lineOf(image).map(({ config }) => config)),
-    rootfs: { type: 'layers', diff_ids: layers.map(digestOf) },
-  }
+  const config = Object.assign({}, ...lineOf(image).map((each) => each.config))
+  return fromLayers(layers, config, new Date(world.beganMs).toISOString())
+}
+
+/** Makes an image of layers that `build` has made. */
+export function fromLayers(layers: readonly string[], config: Partial<Config>, created: string): Built {
+  const rootfs = { type: 'layers', diff_ids: layers.map(digestOf) } as const
+  const file: ImageFile = { architecture: 'amd64', os: 'linux', created, config, rootfs }
   return { file: JSON.stringify(file), layers }
 }
 

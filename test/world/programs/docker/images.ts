@@ -37,6 +37,11 @@ export class Images {
     this.#engine = engine
   }
 
+  /** The maps that hold all its records. */
+  get records(): Map<string, unknown>[] {
+    return [this.#images, this.#names]
+  }
+
   /** The newest first. */
   all(): StoredImage[] {
     return [...this.#images.values()].reverse()

@@ -3,6 +3,7 @@ import { isWithin } from '../../../../providers/helpers/mounts.ts'
 import type { Inode } from '../../kernel/file-system.ts'
 import { Files, type Mounts } from '../../kernel/files.ts'
 import type { Host } from '../../kernel/host.ts'
+import { mountTable } from '../../kernel/mount-table.ts'
 import type { Container } from './container.ts'
 import type { Engine } from './engine.ts'
 import { Refusal } from './requests.ts'
@@ -99,12 +100,16 @@ export class ContainerMounts implements Mounts {
       const path = isThere ? source || '/' : `${source}//deleted`
       return { ...mount, origin: `0:${mount.root.fileSystem.device} ${path}` }
     })
-    const lines = [...own, ...inherited].map(({ origin, target, root, isReadOnly, propagation }) => {
+    const rows = [...own, ...inherited].map(({ origin, target, root, isReadOnly, propagation }) => {
       const { type, device } = root.fileSystem
       const peers = /shared/.test(propagation) ? ' shared:1' : /slave/.test(propagation) ? ' master:1' : ''
-      return `1 ${origin} ${target} ${isReadOnly ? 'ro' : 'rw'}${peers} - ${type} /dev/vda${device} rw\n`
+      return {
+        origin,
+        point: target,
+        rest: `${isReadOnly ? 'ro' : 'rw'}${peers} - ${type} /dev/vda${device} rw`,
+      }
     })
-    return [...new Set(lines)].map((line, at) => `${at + 1} ${line}`).join('')
+    return mountTable([...new Map(rows.map((row) => [JSON.stringify(row), row])).values()])
   }
 }
 

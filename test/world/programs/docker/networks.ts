@@ -7,7 +7,8 @@ import { demandKnown, type Labels, Refusal } from './requests.ts'
 
 /** The engine's default pools. */
 const SUBNETS = [...[...partsOf('172.16.0.0/12', 16)].slice(1), ...partsOf('192.168.0.0/16', 20)]
-const BUILT_IN = { bridge: 'bridge', host: 'host', none: 'null' }
+/** The drivers of the networks that each engine has. */
+export const BUILT_IN = { bridge: 'bridge', host: 'host', none: 'null' }
 const BRIDGE_NAME = 'com.docker.network.bridge.name'
 
 interface Pool {

@@ -44,11 +44,11 @@ export function removeTree(files: Files, path: string): void {
 
 /** Gives an empty folder the content, the owner and the mode of another. */
 export function copyTree(files: Files, from: Inode, to: string): void {
-  const { kind, uid, gid, mode, target, program } = from
+  const { kind, uid, gid, mode, target, program, attributes } = from
   const copy =
     kind === 'file'
       ? writeFile(files, to, from.content)
       : (lookAt(files, to) ?? files.create(to, kind, mode, 'mkdir'))
-  Object.assign(copy, { uid, gid, mode, target, program })
+  Object.assign(copy, { uid, gid, mode, target, program, attributes })
   for (const [name, entry] of from.entries) copyTree(files, entry, `${to}/${name}`)
 }

@@ -12,10 +12,12 @@ import { runTask } from '../../../../providers/restic/helper/tasks.ts'
 import { BACKUPS_ARGUMENT } from '../../../../providers/restic/invocation.ts'
 import type { Host } from '../../kernel/host.ts'
 import type { Program } from '../../kernel/process.ts'
-import { installPoolTools } from '../pools/install.ts'
-import { installFileTools } from './file-tools.ts'
-import { addFragments, installShell } from './shell.ts'
-import { tar } from './tar.ts'
+import { installForms } from '../forms.ts'
+import { installPoolDrivers, POOL_FORMS } from '../pools/install.ts'
+import { addFragments } from '../shell/fragments.ts'
+import { BASIC_PROGRAMS } from '../tools/basic.ts'
+import { CURL_FORMS } from '../tools/curl.ts'
+import { MOUNT_FORMS } from '../tools/mounts.ts'
 
 /** A server keeps its process alive. */
 const forever = (): Promise<never> => new Promise(() => {})
@@ -37,14 +39,14 @@ export function withHelpers(commandLine: Program): Program {
   return (args, process) => HELPERS[args[0] ?? '']?.(args.slice(1), process) ?? commandLine(args, process)
 }
 
-/** Installs the programs of a Debian host that the helpers run. */
+/** Installs the programs of a Debian host that the helpers and the users run. `/bin` leads to `/usr/bin`. */
 export function installHelperTools(host: Host): void {
-  installShell(host)
+  host.files.create('/bin', 'link', 0o777, 'symlink').target = 'usr/bin'
+  for (const [name, program] of Object.entries(BASIC_PROGRAMS)) host.install(`/usr/bin/${name}`, program)
+  installForms(host, { ...POOL_FORMS, ...MOUNT_FORMS, ...CURL_FORMS })
   addFragments(host, {
     code: 'timeout 600 nice -n 19 du -skx /data; exit',
     run: async () => (await once(spawn('du', ['-skx', '/data'], { stdio: 'inherit' }), 'close'))[0],
   })
-  installFileTools(host)
-  installPoolTools(host)
-  host.install('/usr/bin/tar', tar)
+  installPoolDrivers(host)
 }

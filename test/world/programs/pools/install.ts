@@ -4,22 +4,24 @@
  */
 
 import type { Host } from '../../kernel/host.ts'
-import { addFragments } from '../helpers/shell.ts'
+import type { Forms } from '../forms.ts'
+import { addFragments } from '../shell/fragments.ts'
 import { BTRFS_FORMS } from './btrfs-program.ts'
-import { installForms } from './forms.ts'
 import { DEVICE_FORMS, loadDrivers } from './loop-devices.ts'
 import { COPY_FORMS } from './rsync.ts'
 import { WATCHDOG } from './watchdog.ts'
 
-/** Installs the programs that the helper for pools runs. */
-export function installPoolTools(host: Host): void {
-  installForms(host, {
-    ...{ ...BTRFS_FORMS, ...DEVICE_FORMS, ...COPY_FORMS },
-    // The systemd of the world never stops a slice.
-    'chroot ROOT env SYSTEMD_IGNORE_CHROOT=1 systemctl show --property=DefaultDependencies --value SLICE': ({
-      stdout,
-    }) => void stdout.write('no\n'),
-  })
+/** The programs that the helper for pools runs. */
+export const POOL_FORMS: Forms = {
+  ...{ ...BTRFS_FORMS, ...DEVICE_FORMS, ...COPY_FORMS },
+  // The systemd of the world never stops a slice.
+  'chroot ROOT env SYSTEMD_IGNORE_CHROOT=1 systemctl show --property=DefaultDependencies --value SLICE': ({
+    stdout,
+  }) => void stdout.write('no\n'),
+}
+
+/** Gives a host what those programs need from its kernel, and the helper's watchdog. */
+export function installPoolDrivers(host: Host): void {
   addFragments(host, WATCHDOG)
   host.atBoot.push(() => loadDrivers(host))
 }

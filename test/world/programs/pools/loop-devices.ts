@@ -6,8 +6,8 @@ import type { Host } from '../../kernel/host.ts'
 import type { Process } from '../../kernel/process.ts'
 import { fileError } from '../../kernel/system-error.ts'
 import { ContainerMounts } from '../docker/mounts.ts'
+import type { Form } from '../forms.ts'
 import { Btrfs, subvolumeAt } from './btrfs.ts'
-import type { Form } from './forms.ts'
 
 const SUPERBLOCK = { at: 65_536, magicAt: 64, sectorBytesAt: 144, nodeBytesAt: 148, bytes: 4096 }
 const USUAL_NODE_BYTES = 16_384
@@ -85,7 +85,8 @@ async function mountImage(process: Process, imagePath: string, path: string): Pr
   return mount(process, path, btrfs.top.root)
 }
 
-function unmount({ files, host }: Process, path: string): undefined {
+/** Takes away what is mounted on the host at a path. */
+export function unmount({ files, host }: Process, path: string): undefined {
   const point = files.find(dirname(path), 'umount').entries.get(basename(path)) as Inode
   const root = host.mounted.get(point)?.root
   if (root === undefined) throw fileError('EINVAL', 'umount', path)

@@ -4,9 +4,9 @@ import { basename, dirname } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Inode } from '../../kernel/file-system.ts'
 import type { Process } from '../../kernel/process.ts'
-import { complain } from '../helpers/complaints.ts'
+import { complain } from '../complaints.ts'
+import type { Form } from '../forms.ts'
 import { applyMetadata, type Entry, entriesOf, inodeAt, put, remove, walk } from './entries.ts'
-import type { Form } from './forms.ts'
 
 const RSYNC =
   'rsync --archive --hard-links --acls --xattrs --sparse --numeric-ids --force --modify-window=-1 --info=progress2 --no-human-readable --outbuf=N FILTER FILTER'

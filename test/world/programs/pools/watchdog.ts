@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Fragment, Shell } from '../helpers/shell.ts'
+import type { Fragment, Shell } from '../shell/fragments.ts'
 
 /** Guards one freeze, and answers whether the helper has ended it in time. */
 async function guard({ process, readLine }: Shell): Promise<boolean> {

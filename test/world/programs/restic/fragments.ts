@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Inode } from '../../kernel/file-system.ts'
 import type { Files } from '../../kernel/files.ts'
-import type { Fragment, Shell } from '../helpers/shell.ts'
+import type { Fragment, Shell } from '../shell/fragments.ts'
 
 const SYNC_MS = 5
 const LIST = `find /places -mindepth 1 -printf '%p %y %i %s %T@ %C@//'`

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import type { Host } from '../../kernel/host.ts'
 import type { Process, Program } from '../../kernel/process.ts'
-import { addFragments } from '../helpers/shell.ts'
+import { addFragments } from '../shell/fragments.ts'
 import { backup } from './backup.ts'
 import { FRAGMENTS } from './fragments.ts'
 import { lock, unlock } from './locks.ts'

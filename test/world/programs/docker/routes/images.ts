@@ -6,7 +6,7 @@ import { httpRequest } from '../../../../../runtime/http-request.ts'
 import { TAR_END, tarHeader, tarPadding } from '../../../../../runtime/tar-header.ts'
 import type { Call, Routes } from '../api.ts'
 import type { Engine } from '../engine.ts'
-import { build, digestOf, type ImageFile } from '../image.ts'
+import { build, digestOf, fromLayers, type ImageFile } from '../image.ts'
 import { isTag, repositoryIn, type StoredImage, shortName } from '../images.ts'
 import { MANIFEST_TYPE, type Manifest, REGISTRY } from '../registry.ts'
 import { isOn, Refusal } from '../requests.ts'
@@ -36,8 +36,8 @@ export const IMAGE_ROUTES: Routes = {
   },
   'GET /images/:id/get': save,
   'POST /images/load': load,
-  'POST /images/create?fromImage&fromSrc&repo&tag': (call) =>
-    call.query.fromImage ? pull(call) : importEmpty(call),
+  'POST /images/create?fromImage&fromSrc&repo&tag&changes': (call) =>
+    call.query.fromImage ? pull(call) : importLayer(call),
   'POST /images/:id/tag?repo&tag'({ engine, id, query: { repo, tag } }) {
     const name = `${repo}:${tag || 'latest'}`
     engine.emit('image', 'tag', engine.images.add(engine.images.get(id), [name]).id, { name })
@@ -101,10 +101,26 @@ async function pull({ engine, query: { fromImage = '', tag }, stream }: Call): P
   client.end()
 }
 
-async function importEmpty({ engine, query, request, stream }: Call): Promise<void> {
+/** Takes an empty archive, or a layer as `build` makes it. */
+async function importLayer({ engine, query, request, stream }: Call): Promise<void> {
   const { world } = engine.host
-  if (!(await buffer(request)).equals(TAR_END)) world.refuse('the import of an image with files')
-  const { id } = engine.images.add(build(world, {}), [`${query.repo}:${query.tag || 'latest'}`])
+  const bytes = await buffer(request)
+  if (!bytes.equals(TAR_END) && !bytes.toString().startsWith('{'))
+    world.refuse('the import of an archive with files')
+  const changes = new URL(request.url ?? '', 'http://engine').searchParams
+    .getAll('changes')
+    .map((each) => each.split(' '))
+  if (changes.some(([verb]) => verb !== 'ENV' && verb !== 'LABEL')) world.refuse(`the changes ${changes}`)
+  const valuesOf = (wanted: string): string[] =>
+    changes.flatMap(([verb, value = '']) => (verb === wanted ? value : []))
+  const config =
+    changes.length > 0
+      ? { Env: valuesOf('ENV'), Labels: Object.fromEntries(valuesOf('LABEL').map((each) => each.split('='))) }
+      : {}
+  const built = bytes.equals(TAR_END)
+    ? build(world, { config })
+    : fromLayers([bytes.toString()], config, engine.now())
+  const { id } = engine.images.add(built, [`${query.repo}:${query.tag || 'latest'}`])
   engine.emit('image', 'import', id)
   stream().end(`${JSON.stringify({ status: id })}\r\n`)
 }

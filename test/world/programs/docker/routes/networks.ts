@@ -1,7 +1,7 @@
 import type Docker from 'dockerode'
 import type { Call, Routes } from '../api.ts'
 import { attach } from '../creation.ts'
-import type { Network } from '../networks.ts'
+import { BUILT_IN, type Network } from '../networks.ts'
 import { filterOf, Refusal } from '../requests.ts'
 
 type Connection = Call<{ readonly Container: string; readonly EndpointConfig?: Docker.EndpointSettings }>
@@ -24,6 +24,13 @@ export const NETWORK_ROUTES: Routes = {
   },
   'POST /networks/create': ({ engine, body }) => ({ Id: engine.networks.create(body).Id }),
   'DELETE /networks/:id': ({ engine: { networks }, id }) => networks.remove(networks.get(id)),
+  'POST /networks/prune'({ engine: { networks } }) {
+    const unused = [...networks.all.values()].filter(
+      ({ Name }) => !(Name in BUILT_IN) && networks.membersOf(Name).length === 0,
+    )
+    for (const network of unused) networks.remove(network)
+    return { NetworksDeleted: unused.map(({ Name }) => Name) }
+  },
   'POST /networks/:id/connect'({ engine, id, body }: Connection) {
     const [container, { Name }] = [engine.container(body.Container), engine.networks.get(id)]
     if (container.attachments.get(Name)?.address)

@@ -1,4 +1,4 @@
-/* `/bin/sh -c`, for scripts that consist of known fragments. A change of the product's shell code therefore fails the scene. */
+/* The product's own shell code needs more than the interpreter has, so its fragments are imitated. A change of one fails the scene. */
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -7,8 +7,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../kernel/host.ts'
 import type { Process } from '../../kernel/process.ts'
-
-const NOT_FOUND = 127
+import { NOT_FOUND } from './interpreter.ts'
 
 /** One run of a script. Its variables are the `env` of its process. */
 export interface Shell {
@@ -55,35 +54,39 @@ export function addFragments(host: Host, ...fragments: readonly Fragment[]): voi
   FRAGMENTS.getOrInsert(host, []).push(...fragments)
 }
 
-/** Installs `/bin/sh` and `sleep`, where `/bin` leads to `/usr/bin`. */
-export function installShell(host: Host): void {
-  addFragments(host, ...SUPERVISOR)
-  host.files.create('/bin', 'link', 0o777, 'symlink').target = 'usr/bin'
-  host.install(
-    '/usr/bin/sleep',
-    ([seconds], process) => new Promise((resolve) => process.after(Number(seconds) * 1000, () => resolve(0))),
-  )
-  host.install('/usr/bin/sh', async ([flag, script = '', , ...args], process) => {
-    if (flag !== '-c') host.world.refuse(`sh ${flag}`)
-    const lines = createInterface(process.stdin)[Symbol.asyncIterator]()
-    const shell = { process, args, readLine: async () => (await lines.next()).value ?? null }
-    for (let rest = script.trim(); rest !== ''; ) {
-      const [{ run }, [text, ...groups]] = firstFragment(host, rest)
-      const code = await run(shell, groups)
-      if (code !== undefined) return code
-      rest = rest.slice(text.length).trim()
-    }
-    return 0
-  })
+/** Runs a script that begins with a known fragment, and must consist of such. Undefined for any other script. */
+export function runFragments(
+  script: string,
+  args: readonly string[],
+  process: Process,
+): Promise<number> | undefined {
+  return firstFragment(process.host, script.trim()) && runAll(script.trim(), args, process)
 }
 
-function firstFragment(host: Host, script: string): [Fragment, RegExpExecArray] {
-  for (const fragment of FRAGMENTS.get(host) ?? []) {
-    const { code } = fragment
-    const found = new RegExp(typeof code === 'string' ? RegExp.escape(code) : code, 'y').exec(script)
-    if (found !== null) return [fragment, found]
+async function runAll(script: string, args: readonly string[], process: Process): Promise<number> {
+  const { host, stdin } = process
+  const lines = createInterface(stdin)[Symbol.asyncIterator]()
+  const shell = { process, args, readLine: async () => (await lines.next()).value ?? null }
+  for (let rest = script; rest !== ''; ) {
+    const [{ run }, [text, ...groups]] =
+      firstFragment(host, rest) ?? host.world.refuse(`the shell code ${rest}`)
+    const code = await run(shell, groups)
+    if (code !== undefined) return code
+    rest = rest.slice(text.length).trim()
   }
-  return host.world.refuse(`the shell code ${script}`)
+  return 0
+}
+
+function firstFragment(host: Host, script: string): [Fragment, readonly [string, ...string[]]] | undefined {
+  for (const fragment of [...SUPERVISOR, ...(FRAGMENTS.get(host) ?? [])]) {
+    const { code } = fragment
+    const found =
+      typeof code === 'string'
+        ? script.startsWith(code) && ([code] as const)
+        : new RegExp(code, 'y').exec(script)
+    if (found) return [fragment, found]
+  }
+  return undefined
 }
 
 async function supervise({ process, args: [program = '', ...args], readLine }: Shell): Promise<number> {

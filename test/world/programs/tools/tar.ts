@@ -1,20 +1,23 @@
-/* GNU tar, as the helper of a move runs it. The world has no holes, pipes, devices or capabilities, so neither have its archives. */
+/* GNU tar, as the helper of a move, a dump and a user run it. The world has no holes, pipes, devices or capabilities, so neither have its archives. */
 
+import { createReadStream } from 'node:fs'
 import fs from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { entriesOf } from '../../../../providers/projects/data/tar.ts'
 import { ByteReader } from '../../../../runtime/byte-reader.ts'
 import { BLOCK_BYTES, FIELD, TAR_END, tarHeader, tarPadding } from '../../../../runtime/tar-header.ts'
 import type { Inode } from '../../kernel/file-system.ts'
 import type { Process, Program } from '../../kernel/process.ts'
-import { complain } from './complaints.ts'
+import { complain } from '../complaints.ts'
 
 const COMMON = '--file=- --blocking-factor=128 --numeric-owner --xattrs --xattrs-include=security.capability'
 const CREATE = '--create --format=posix --no-recursion --null --no-unquote --files-from=-'
 const EXTRACT = '--extract --same-permissions --read-full-records --ignore-zeros --warning=no-timestamp'
 /** The type flags of POSIX. */
 export const TYPES = { file: '0', hardLink: '1', link: '2', directory: '5' }
+const WITH_ATTRIBUTES = '--acls --xattrs --xattrs-include=* '
 const BYTES_PER_MS = 100_000
 const FAILED = 2
 
@@ -30,13 +33,32 @@ interface Member {
 /** The program. */
 export const tar: Program = async (args, process) => {
   const line = args.join(' ')
+  const listed = async (): Promise<string[]> => (await text(process.stdin)).split('\0').slice(0, -1)
+  if (line === `${COMMON} --sparse ${CREATE}`)
+    return exitCode(process, await create(process, await listed(), 'links'))
+  if (line === `${COMMON} --hard-dereference ${CREATE}`)
+    return exitCode(process, await create(process, await listed()))
+  if (line === `${COMMON} ${EXTRACT}`) return exitCode(process, await extract(process))
   if (line === '--version') process.stdout.write('tar (GNU tar) 1.34\n')
-  else if (line === `${COMMON} --sparse ${CREATE}`) return exitCode(process, await create(process, true))
-  else if (line === `${COMMON} --hard-dereference ${CREATE}`)
-    return exitCode(process, await create(process, false))
-  else if (line === `${COMMON} ${EXTRACT}`) return exitCode(process, await extract(process))
-  else process.host.world.refuse(`tar ${line}`)
+  else if (args[0] !== '-tf') return exitCode(process, await byHand(process, line))
+  else
+    for await (const { name } of entriesOf(createReadStream(args[1] ?? ''))) process.stdout.write(`${name}\n`)
   return 0
+}
+
+/** Does `-x` or `-c PATH...`, in the folder that `-C` names. */
+function byHand(process: Process, line: string): Promise<boolean> {
+  const { files, host } = process
+  const [before, folder = files.cwd, after = ''] = line.replace(WITH_ATTRIBUTES, '').split(/ ?-C (\S+) ?/)
+  const [verb, ...paths] = (before + after).split(' ')
+  files.cwd = resolve(folder)
+  if (verb === '-x' && paths.length === 0) return extract(process)
+  if (verb !== '-c' || paths.some((path) => path.startsWith('-'))) host.world.refuse(`tar ${line}`)
+  const below = (path: string): string[] =>
+    files.find(path, 'lstat', false).kind === 'directory'
+      ? [path, ...files.list(path).flatMap(([name]) => below(`${path}/${name}`))]
+      : [path]
+  return create(process, paths.flatMap(below), line.startsWith(WITH_ATTRIBUTES) ? 'attributes' : 'links')
 }
 
 function exitCode({ stderr }: Process, isWell: boolean): number {
@@ -44,16 +66,22 @@ function exitCode({ stderr }: Process, isWell: boolean): number {
   return isWell ? 0 : FAILED
 }
 
-async function create(process: Process, keepsLinks: boolean): Promise<boolean> {
+/** @param keeps hard links, or those and the extended attributes */
+async function create(
+  process: Process,
+  paths: readonly string[],
+  keeps?: 'links' | 'attributes',
+): Promise<boolean> {
   const firstNames = new Map<Inode, string>()
   let isWell = true
-  for (const path of (await text(process.stdin)).split('\0').slice(0, -1)) {
+  for (const path of paths) {
     try {
       const inode = process.files.find(path, 'lstat', false)
-      const mayBeLink = keepsLinks && inode.kind !== 'directory'
+      const mayBeLink = keeps !== undefined && inode.kind !== 'directory'
       const member = memberOf(inode, path, mayBeLink ? firstNames.getOrInsert(inode, path) : path)
       await sleep(member.content.length / BYTES_PER_MS)
-      process.stdout.write(bytesOf(member))
+      const more = keeps === 'attributes' && { attributes: JSON.stringify(inode.attributes) }
+      process.stdout.write(bytesOf({ ...member, records: { ...member.records, ...more } }))
     } catch (error) {
       complain(process, `${path}: Cannot stat`, error)
       isWell = false
@@ -155,7 +183,14 @@ async function write({ type, records: { path = '', linkpath = '' }, content }: M
   }
 }
 
-function setMetadata({ files }: Process, { mode, records: { path = '', uid, gid, mtime } }: Member): void {
-  const fields = { mode, uid: Number(uid), gid: Number(gid), modifiedMs: Number(mtime) * 1000 }
+function setMetadata({ files }: Process, { mode, records }: Member): void {
+  const { path = '', uid, gid, mtime, attributes } = records
+  const fields = {
+    mode,
+    uid: Number(uid),
+    gid: Number(gid),
+    modifiedMs: Number(mtime) * 1000,
+    ...(attributes && { attributes: JSON.parse(attributes) }),
+  }
   files.change(files.find(path, 'lstat', false), fields, 'chown', path)
 }

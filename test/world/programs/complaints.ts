@@ -1,5 +1,5 @@
 import { basename } from 'node:path'
-import type { Process } from '../../kernel/process.ts'
+import type { Process } from '../kernel/process.ts'
 
 /** How the C library words the errors that Node words differently. */
 const WORDS: Readonly<Record<string, string>> = { EEXIST: 'File exists', EBUSY: 'Device or resource busy' }
