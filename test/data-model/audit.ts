@@ -1,24 +1,20 @@
 /* The rule `listed`: searches the places that `projects data` lists for the markers of the ledger. */
 
-import { existsSync, mkdtempDisposableSync, readdirSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, posix } from 'node:path'
+import { existsSync } from 'node:fs'
+import { posix } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DataAccount } from '../../agent/features/projects/account/answers.ts'
 import type { AccountEntry } from '../../providers/projects/data/account/account.ts'
-import { api } from '../lab/contenders/constellation.ts'
-import { PROJECTS_DIR } from '../lab/lab.ts'
-import { runCommand } from '../real/command.ts'
-import type { Host } from '../real/hosts/host.ts'
+import type { Cluster } from './cluster.ts'
 import type { Entry, Find } from './ledger.ts'
-import { hasFile, list, onHost, pathsOf } from './observe.ts'
+import { api, hasFile, list, onHost, PROJECTS_DIR, pathsBelow, pathsOf } from './observe.ts'
 import { violation } from './oracle.ts'
 import type { Play } from './play.ts'
+import type { Host } from './rigs/rig.ts'
 import type { Look } from './watch.ts'
 
 /** How long a marker may be in no listed place, for example until a former holder has kept its unsent writes. */
 const MISSING_MS_MAX = 45_000
-const IMAGE_MS_MAX = 120_000
 const PAUSE_MS = 5_000
 
 interface Survey {
@@ -54,9 +50,7 @@ export async function audit(play: Play, { mounted }: Pick<Look, 'mounted'>): Pro
     if (missing.length > 0 && Date.now() < endMs) continue
     for (const [store, entries] of Map.groupBy(missing, (entry) => entry.store)) {
       const files = entries.map(({ file }) => file)
-      const isOnDisk = (await Promise.all(cluster.living.map((host) => hasFile(host, files[0])))).includes(
-        true,
-      )
+      const isOnDisk = cluster.living.some((host) => hasFile(host, files[0]))
       const where = isOnDisk ? 'in no place that `projects data` lists' : 'gone'
       play.report(
         violation(
@@ -87,7 +81,7 @@ export async function survey(play: Play): Promise<Survey | null> {
   for (const place of places) {
     const host = cluster.host(place.node)
     const folders = await foldersOf(host, place)
-    const files = (await Promise.all(folders.map((folder) => filesBelow(host, folder)))).flat()
+    const files = (await Promise.all(folders.map((folder) => filesBelow(cluster, host, folder)))).flat()
     const markers = files.filter(({ file }) => file.startsWith(`${prefix}.`))
     for (const { file, path } of markers) found.getOrInsert(file, []).push({ place, path })
     const names = [...new Set(markers.map(({ file }) => file))].join(' ')
@@ -105,40 +99,16 @@ async function foldersOf(host: Host, { place }: AccountEntry): Promise<string[]>
   return names.map((name) => `${pool}/btrfs/snapshots/${name}`)
 }
 
-/** Follows no links. It reads the image of a pool that is not mounted without mounting it. */
-async function filesBelow(host: Host, folder: string): Promise<{ file: string; path: string }[]> {
-  const names = list(onHost(host, folder))
+/** It reads the image of a pool that is not mounted without mounting it. */
+async function filesBelow(
+  { rig }: Cluster,
+  host: Host,
+  folder: string,
+): Promise<{ file: string; path: string }[]> {
+  const image = `${folder}/image`
   // The bare mount point is not empty, since it has the dangling link `live`.
-  const isMounted = (): boolean => existsSync(onHost(host, `${folder}/btrfs/snapshots`))
-  if (folder.includes('/.pools/') && names.includes('image') && !isMounted()) {
-    const path = `${folder}/image`
-    return (await pathsInImage(onHost(host, path))).map((line) => ({ file: posix.basename(line), path }))
-  }
-  const files: { file: string; path: string }[] = []
-  for (const entry of entriesOf(onHost(host, folder))) {
-    const path = `${folder}/${entry.name}`
-    files.push(...(entry.isDirectory() ? await filesBelow(host, path) : [{ file: entry.name, path }]))
-  }
-  return files
-}
-
-/** Reads a copy on this machine, since btrfs cannot tell on a host whether the image is mounted. @throws Error if that fails */
-async function pathsInImage(image: string): Promise<string[]> {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'cst-image-'))
-  const script = 'cp --sparse=always "$0" image; btrfs -vv restore --dry-run --snapshots image .'
-  const { code, out, err } = await runCommand('sh', ['-ec', script, image], {
-    cwd: folder.path,
-    timeoutMs: IMAGE_MS_MAX,
-  })
-  if (code !== 0) throw new Error(`the pool ${image} cannot be read: ${err}`)
-  return out.split('\n')
-}
-
-/** A snapshot may be deleted while it is read. */
-function entriesOf(folder: string) {
-  try {
-    return readdirSync(folder, { withFileTypes: true })
-  } catch {
-    return []
-  }
+  const isMounted = existsSync(onHost(host, `${folder}/btrfs/snapshots`))
+  if (folder.includes('/.pools/') && existsSync(onHost(host, image)) && !isMounted)
+    return (await rig.namesInImage(host, image)).map((file) => ({ file, path: image }))
+  return [...pathsBelow(host, folder)].map((path) => ({ file: posix.basename(path), path }))
 }

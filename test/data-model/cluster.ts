@@ -1,49 +1,19 @@
-/* Two or three hosts with the Debian package and a Docker engine each, on which several sequences are played side by side. */
+/* A cluster of two or three hosts with Docker, on which several sequences are played side by side. */
 
-import { copyFileSync, existsSync, globSync, rmSync } from 'node:fs'
-import { connect } from 'node:net'
-import { basename, join } from 'node:path'
-import { type HttpResponse, httpRequest } from '../../runtime/http-request.ts'
-import { api } from '../lab/contenders/constellation.ts'
-import { PROJECTS_DIR } from '../lab/lab.ts'
-import { dockerHosts } from '../lab/machines/docker-hosts.ts'
-import { type Running, startCommand } from '../real/command.ts'
-import type { Host } from '../real/hosts/host.ts'
-import { Hosts, LIFE_MS_MAX } from '../real/hosts/hosts.ts'
 import { until } from '../until.ts'
-import { ADMIN_PATH, userOf } from './compose.ts'
+import { userOf } from './compose.ts'
+import { api } from './observe.ts'
+import type { Host, Rig } from './rigs/rig.ts'
 
 export const HOST_NAMES = ['n1', 'n2', 'n3'] as const
-/** The files from which each project's image is made. */
-export const IMAGE_FILES = '/root/busybox.tar'
-/** Where the hosts find libfaketime, if this machine has it. */
-export const FAKETIME = '/mnt/libfaketimeMT.so.1'
-/** Where the hosts find bindfs, with its library beside it, if this machine has it. */
-export const BINDFS = '/mnt/bindfs'
-/** The text of every page that a project serves. */
-export const PAGE = 'the page of the application'
 /** The login that the cluster has for `--middleware`. */
 export const MIDDLEWARE = 'password'
 /** With logins, the routers of a service that has gone stay only this long. Ten minutes would hide what happens afterwards. */
 export const GRACE_SECONDS = 3
-const VISITOR_ADDRESS = '10.0.0.100'
-/** These folders are on one ext4 disk, which can be filled, and which loses unsynced writes in a power cut. */
-const ON_DISK = [PROJECTS_DIR, '/srv', '/home']
-/** A CGI program that creates and syncs the file that its query names. */
-const MARK = `'#!/bin/sh -e' 'touch $QUERY_STRING' 'sync -f $QUERY_STRING' 'printf "Content-Type: text/plain\\r\\n\\r\\nwritten"'`
-const PACK_IMAGE = `cd "$(mktemp -d)"; chmod 755 .; mkdir -p bin tmp www/cgi-bin; cp /bin/busybox bin/
-  printf '%s\\n' ${MARK} >www/cgi-bin/mark; chmod 755 www/cgi-bin/mark
-  mkdir www${ADMIN_PATH}; echo ${PAGE} | tee www/index.html >www${ADMIN_PATH}/index.html
-  for applet in $(bin/busybox --list); do [ -e bin/$applet ] || ln -s busybox bin/$applet; done; tar -cf ${IMAGE_FILES} .`
-/** Docker's own address pools have room for only 30 networks. */
-const ENGINE = JSON.stringify({ 'default-address-pools': [{ base: '172.20.0.0/14', size: 24 }] })
 
 export class Cluster {
+  readonly rig: Rig
   readonly hosts: readonly Host[]
-  /** Whether the hosts can be given a wrong clock. */
-  readonly hasFaketime: boolean
-  /** Whether the hosts can mount a folder through FUSE. */
-  readonly hasBindfs: boolean
   /** Whether the installed package has a trash. */
   hasTrash = false
   /** Whether it has `recovery-kit`. */
@@ -62,47 +32,15 @@ export class Cluster {
   canConfirm = false
   /** A token that may only operate the projects; null if the installed package knows no such right. */
   operatingToken: string | null = null
-  readonly #network: Hosts
-  /** The socket of `relay.ts`. */
-  readonly #relaySocket: string
-  #relay: Running | undefined
 
-  private constructor(
-    network: Hosts,
-    shared: string,
-    hosts: readonly Host[],
-    hasFaketime: boolean,
-    hasBindfs: boolean,
-  ) {
-    this.#network = network
-    this.#relaySocket = join(shared, 'visitor.sock')
-    this.hosts = hosts
-    this.hasFaketime = hasFaketime
-    this.hasBindfs = hasBindfs
+  constructor(rig: Rig) {
+    this.rig = rig
+    this.hosts = rig.hosts
   }
 
-  /** Boots the hosts, which see the folder `shared` with the package as /mnt. The product is not installed yet. */
-  static async boot(shared: string, size: number): Promise<Cluster> {
-    const [library] = globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')
-    if (library !== undefined) copyFileSync(library, join(shared, 'libfaketimeMT.so.1'))
-    const fuse = globSync(['/usr/bin/bindfs', '/usr/lib/*/libfuse{,3}.so.?'])
-    for (const file of fuse) copyFileSync(file, join(shared, basename(file)))
-    const network = await Hosts.open(shared, { ...(await dockerHosts()), onDisk: ON_DISK })
-    try {
-      const hosts = await Promise.all(HOST_NAMES.slice(0, size).map((name) => network.boot(name)))
-      return new Cluster(network, shared, hosts, library !== undefined, fuse.includes('/usr/bin/bindfs'))
-    } catch (error) {
-      await network.close()
-      throw error
-    }
-  }
-
-  /** Installs the package and forms the cluster. @throws Error with the output of the command that failed */
-  async install(needs: { readonly confirms: boolean; readonly hasLogins: boolean }): Promise<void> {
+  /** Forms the cluster. @throws Error with the output of the command that failed */
+  async found(needs: { readonly confirms: boolean; readonly hasLogins: boolean }): Promise<void> {
     const needsTraefik = needs.confirms || needs.hasLogins
-    const prepare = `dpkg -i /mnt/constellation.deb; echo '${ENGINE}' >/etc/docker/daemon.json; systemctl restart docker
-      ${PACK_IMAGE}`
-    await Promise.all(this.hosts.map((host) => host.must(prepare, '', 300_000)))
     const [first, ...others] = this.hosts as [Host, ...Host[]]
     const printed = await first.must(
       `constellation init --no-access --docker --projects${needsTraefik ? ' --traefik' : ''}`,
@@ -127,22 +65,6 @@ export class Cluster {
       constellation settings set providers.traefik.grace ${GRACE_SECONDS}s`,
       middlewares,
     )
-    const [program = '', ...words] = await this.#network.connect('visitor', VISITOR_ADDRESS)
-    const relay = [process.execPath, join(import.meta.dirname, 'relay.ts'), this.#relaySocket]
-    rmSync(this.#relaySocket, { force: true })
-    this.#relay = startCommand(program, [...words, ...relay], { timeoutMs: LIFE_MS_MAX })
-    await until(() => existsSync(this.#relaySocket), { why: () => ['the relay listens', this.#relay?.err()] })
-  }
-
-  /** Asks a port of a host over HTTP, from a machine beside the hosts. It needs a cluster with logins. @throws HttpRequestError */
-  get(host: Host, port: number, path: string, headers: Record<string, string>): Promise<HttpResponse> {
-    const createConnection = () => {
-      const socket = connect(this.#relaySocket)
-      socket.write(`${host.address} ${port}\n`)
-      return socket
-    }
-    const limits = { timeoutMs: 3_000, bytesMax: 1 << 16 }
-    return httpRequest(`http://localhost${path}`, { ...limits, headers, connection: { createConnection } })
   }
 
   async #addColleague(first: Host): Promise<void> {
@@ -188,10 +110,5 @@ export class Cluster {
     }
     for (const host of this.hosts)
       await until(() => isWhole(host), { within: 180_000, why: `${host.name} knows the whole cluster` })
-  }
-
-  close(): Promise<void> {
-    this.#relay?.signal('SIGKILL')
-    return this.#network.close()
   }
 }

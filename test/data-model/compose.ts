@@ -1,6 +1,7 @@
 /* The Compose files of the small projects. A mount's target names the data, so a container shows what it should have. */
 
 import { hash } from 'node:crypto'
+import { ADMIN_PATH } from './rigs/rig.ts'
 
 export type Service = 'db' | 'web' | 'job'
 /** A login in the labels of `db`, or in those of a further service that guards one path of `db`. */
@@ -70,7 +71,6 @@ export const PROJECT_LABEL = 'model.project'
 export const SERVICE_LABEL = 'model.service'
 /** The product counts this folder of a host neither as data nor as a shipped file. */
 export const LOG_DIR = '/var/log'
-export const ADMIN_PATH = '/admin'
 
 /** Returns the only user with the password of this number. The login of the cluster always has the first. */
 export const credentialsOf = (password = 0): string => `ann:sesame-${password}`

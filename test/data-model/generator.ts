@@ -8,18 +8,21 @@ import { drawShare, EDITS } from './operations/edits.ts'
 import { OLD_COPY } from './operations/logins.ts'
 import type { Step } from './sequence.ts'
 
-/** The seeds 1 to 10, 11 to 20 and so on have the same operations on hosts, so that they can be played side by side. */
+/** So many seeds share real hosts. */
 export const SEEDS_TOGETHER = 10
 /** Each tenth step is an operation on a host. */
 const HOST_STEP_EVERY = 10
 /** The share of the operations that a seed has. */
 const ENABLED = 0.65
 
-/** The steps that write the first Compose files, and `count` further ones. A smaller count gives a part of the same sequence. */
-export function sequenceOf(seed: number, count: number, size = 3): Step[] {
+/**
+ * The steps that write the first Compose files, and `count` further ones. A smaller count gives a part of the same sequence.
+ * @param together so many neighbouring seeds have the same operations on hosts, and can be played side by side
+ */
+export function sequenceOf(seed: number, count: number, size = 3, together = SEEDS_TOGETHER): Step[] {
   const hosts = HOST_NAMES.slice(0, size)
   const dice = diceOf(seed)
-  const group = Math.ceil(seed / SEEDS_TOGETHER)
+  const group = Math.ceil(seed / together)
   const hostDice = diceOf(-group)
   // Logins need a Traefik on each host and take steps from the data, so only every other group of seeds has them.
   const hasLogins = group % 2 === 0

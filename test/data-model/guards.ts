@@ -1,6 +1,7 @@
 /* What can keep a visitor away from a project, and which commands add or remove that. */
 
-import { ADMIN_PATH, domainOf, type Identity, type LabelLogin, type Spec, siteOf } from './compose.ts'
+import { domainOf, type Identity, type LabelLogin, type Spec, siteOf } from './compose.ts'
+import { ADMIN_PATH } from './rigs/rig.ts'
 
 /** `middleware` is the login of `--middleware` before the domain, and `port` the port that `--unpublish` closes. */
 export type Guard = LabelLogin | 'middleware' | 'port'

@@ -1,27 +1,14 @@
 /* `npm run data-model`: random sequences of all that touches the data of projects. docs/internals/testing/data-model.md describes it. */
 
-import {
-  appendFileSync,
-  chmodSync,
-  copyFileSync,
-  existsSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { Command, InvalidArgumentError } from 'commander'
-import { ROOT, run } from '../../scripts/package/files.ts'
-import { dockerHostsUnavailable } from '../lab/machines/docker-hosts.ts'
-import { ARCHITECTURE } from '../packages/built.ts'
-import { disksUnavailable } from '../real/hosts/disk.ts'
-import { Cluster } from './cluster.ts'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { ROOT } from '../../scripts/package/files.ts'
+import { outside } from '../world/kernel/process.ts'
+import { HOST_NAMES } from './cluster.ts'
 import { SEEDS_TOGETHER, sequenceOf } from './generator.ts'
 import { RULES, type Rule } from './oracle.ts'
+import { prepareRealHosts, RealRig } from './rigs/real.ts'
 import {
   type Failure,
   isHostStep,
@@ -33,6 +20,7 @@ import {
 } from './run.ts'
 import { formatSequence, parseSequence, type Step } from './sequence.ts'
 import { shrink } from './shrink.ts'
+import { playSimulated } from './simulation.ts'
 
 interface Options {
   readonly seed?: number
@@ -40,6 +28,7 @@ interface Options {
   readonly steps: number
   readonly hosts: number
   readonly minutes?: number
+  readonly real?: true
   readonly deb?: string
   readonly replay?: readonly string[]
   readonly rules: readonly Rule[]
@@ -53,45 +42,47 @@ const EXAMPLES = `
 Examples:
   npm run data-model
   npm run data-model -- --seed 1 --seeds 20 --steps 80 --keep-going --no-shrink
+  npm run data-model -- --real --minutes 10
   npm run data-model -- --replay 'new a n1; add a a1 db volume; deploy a; stop a; prune n1 volumes; start a'
 
 Exit code 0 if no rule was broken, else 1.`
 
-let cluster: Cluster | undefined
+let rig: RealRig | undefined
 const print = (text: string): boolean => process.stdout.write(`${text}\n`)
 const tell = (line: string): boolean =>
-  process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${line}\n`)
+  outside(() => process.stderr.write(`${process.uptime().toFixed(0).padStart(4)} s  ${line}\n`))
 
 async function main(options: Options): Promise<void> {
-  const reason = dockerHostsUnavailable() ?? disksUnavailable()
-  if (reason !== null) throw new Error(reason)
+  const { real, hosts, logs, minutes = Number.POSITIVE_INFINITY } = options
   const batches = batchesOf(options)
-  const shared = await providePackage(options.deb)
-  mkdirSync(options.logs, { recursive: true })
-  const logOf = (name: string): string => join(options.logs, `${name.replaceAll(' ', '-')}.log`)
+  const shared = real ? await prepareRealHosts(options.deb) : null
+  mkdirSync(logs, { recursive: true })
+  const logOf = (name: string): string => join(logs, `${name.replaceAll(' ', '-')}.log`)
   const running: RunOptions = {
     rules: options.rules,
     keepsGoing: options.keepGoing === true,
-    endMs: Date.now() + 60_000 * (options.minutes ?? Number.POSITIVE_INFINITY),
-    tell,
-    log: (name, text) => appendFileSync(logOf(name), `${text}\n`),
+    isTimeUp: deadline(60_000 * minutes),
+    // A simulated step takes too little time to be worth a line.
+    tell: real ? tell : () => {},
+    log: (name, text) => outside(() => appendFileSync(logOf(name), `${text}\n`)),
   }
   const onNewHosts = async (sequences: readonly Sequence[], how: RunOptions): Promise<Played[]> => {
     for (const { name } of sequences) rmSync(logOf(name), { force: true })
-    cluster = await Cluster.boot(shared, options.hosts)
+    if (shared === null) return playSimulated(sequences, hosts, how)
+    rig = await RealRig.open(shared)
     try {
-      const names = new Set(sequences.flatMap(({ steps }) => steps.map(([name]) => name)))
-      await cluster.install({
-        confirms: names.has('confirm'),
-        hasLogins: names.has('route') || names.has('old-copy'),
-      })
-      return await playTogether(cluster, sequences, how)
+      await rig.boot(HOST_NAMES.slice(0, hosts))
+      return await playTogether(rig, sequences, how)
     } finally {
-      await closeCluster()
+      await closeRig()
     }
   }
   const all: Played[] = []
-  for (const batch of batches) if (Date.now() < running.endMs) all.push(...(await onNewHosts(batch, running)))
+  for (const batch of batches) {
+    if (running.isTimeUp()) break
+    all.push(...(await onNewHosts(batch, running)))
+    if (!real) for (const played of all.slice(-batch.length)) tell(`${played.name}: ${verdictOf(played)}`)
+  }
 
   const shrunk = new Set<string>()
   const shorten = ({
@@ -100,22 +91,22 @@ async function main(options: Options): Promise<void> {
   }: Failure): Promise<readonly Step[]> | readonly Step[] => {
     if (!options.shrink || shrunk.has(`${rule} ${kind}`)) return steps
     shrunk.add(`${rule} ${kind}`)
-    const endMs = Date.now() + SHRINK_MS_MAX
+    const isTimeUp = deadline(SHRINK_MS_MAX)
     const trial = async (candidates: readonly (readonly Step[])[]) => {
-      tell(`shrinking: ${candidates.map(({ length }) => length).join(', ')} steps`)
+      if (real) tell(`shrinking: ${candidates.map(({ length }) => length).join(', ')} steps`)
       const sequences = candidates.map((each, at) => ({ name: `candidate ${at + 1}`, steps: each }))
       const played = await onNewHosts(sequences, {
         ...running,
         rules: [rule],
         keepsGoing: false,
-        endMs,
+        isTimeUp,
         tell() {},
       })
       return played.map(({ failures: [first] }) =>
         first?.violations.some((each) => each.kind === kind) ? first.steps : null,
       )
     }
-    return shrink(steps, trial, { together: SEEDS_TOGETHER, isHostStep, isTimeUp: () => Date.now() > endMs })
+    return shrink(steps, trial, { together: real ? SEEDS_TOGETHER : 1, isHostStep, isTimeUp })
   }
   for (const { name, failures, error } of all) {
     if (error !== undefined) print(`${name}: the tester could not go on after ${error}`)
@@ -123,16 +114,29 @@ async function main(options: Options): Promise<void> {
       for (const { rule, kind, text } of failure.violations)
         print(`${name} breaks rule ${rule} (${kind}): ${text}`)
       print(
-        `  npm run data-model -- --hosts ${options.hosts} --replay '${formatSequence(await shorten(failure))}'`,
+        `  npm run data-model --${real ? ' --real' : ''} --hosts ${hosts} --replay '${formatSequence(await shorten(failure))}'`,
       )
     }
   }
-  print(summaryOf(all, options.logs))
+  print(summaryOf(all, logs))
   process.exitCode = all.some(({ failures, error }) => failures.length > 0 || error !== undefined) ? 1 : 0
 }
 
-/** The sequences to play, in the groups that share a cluster. */
-function batchesOf({ replay, seed, seeds, steps, minutes, hosts }: Options): Sequence[][] {
+/** Returns what tells whether so many real milliseconds have passed. */
+function deadline(ms: number): () => boolean {
+  const endMs = Date.now() + ms
+  return () => outside(() => Date.now()) > endMs
+}
+
+function verdictOf({ operations, failures, error }: Played): string {
+  const broken = failures
+    .flatMap(({ violations }) => violations)
+    .map(({ rule, kind }) => `, breaks ${rule} (${kind})`)
+  return `${operations.length} steps${broken.join('')}${error === undefined ? '' : ', could not go on'}`
+}
+
+/** The sequences to play, in the groups that share a cluster. A simulated seed has its own, so that its replay repeats it exactly. */
+function batchesOf({ real, replay, seed, seeds, steps, minutes, hosts }: Options): Sequence[][] {
   if (replay !== undefined) {
     const sequences = replay.map((given, at) => ({
       name: existsSync(given) ? basename(given, '.txt') : `replay ${at + 1}`,
@@ -144,9 +148,10 @@ function batchesOf({ replay, seed, seeds, steps, minutes, hosts }: Options): Seq
   const first = seed ?? 1 + SEEDS_TOGETHER * Math.floor(Math.random() * 100_000)
   const count = seeds ?? (minutes !== undefined ? 100 * minutes : seed === undefined ? SEEDS_TOGETHER : 1)
   const numbers = Array.from({ length: count }, (_, at) => first + at)
-  const groups = Map.groupBy(numbers, (number) => Math.ceil(number / SEEDS_TOGETHER))
+  const together = real ? SEEDS_TOGETHER : 1
+  const groups = Map.groupBy(numbers, (number) => Math.ceil(number / together))
   return [...groups.values()].map((group) =>
-    group.map((number) => ({ name: `seed ${number}`, steps: sequenceOf(number, steps, hosts) })),
+    group.map((number) => ({ name: `seed ${number}`, steps: sequenceOf(number, steps, hosts, together) })),
   )
 }
 
@@ -166,32 +171,9 @@ function summaryOf(all: readonly Played[], logs: string): string {
   ].join('\n')
 }
 
-/** Returns a new folder with the package, which is built unless one is given. */
-async function providePackage(deb: string | undefined): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'cst-data-model-'))
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
-  chmodSync(folder, 0o755)
-  const file = join(folder, 'constellation.deb')
-  if (deb !== undefined) copyFileSync(deb, file)
-  else {
-    tell('building the package')
-    await run(process.execPath, [
-      join(ROOT, 'scripts/package/main.ts'),
-      'deb',
-      '--quick',
-      '--arch',
-      ARCHITECTURE,
-      '--output',
-      folder,
-    ])
-    renameSync(globSync(join(folder, '*.deb'))[0] ?? '', file)
-  }
-  return folder
-}
-
-async function closeCluster(): Promise<void> {
-  const open = cluster
-  cluster = undefined
+async function closeRig(): Promise<void> {
+  const open = rig
+  rig = undefined
   await open?.close()
 }
 
@@ -216,11 +198,11 @@ for (const [signal, code] of [
   ['SIGINT', 130],
   ['SIGTERM', 143],
 ] as const)
-  process.once(signal, () => void closeCluster().finally(() => process.exit(code)))
+  process.once(signal, () => void closeRig().finally(() => process.exit(code)))
 try {
   await new Command('npm run data-model --')
     .description(
-      'Play random sequences of all that touches the data of projects, and check the rules after each step. Needs root.',
+      'Play random sequences of all that touches the data of projects, and check the rules after each step.',
     )
     .option('--seed <number>', 'the first seed (default: a random one)', count)
     .option(
@@ -231,7 +213,12 @@ try {
     .option('--steps <count>', 'steps of each seed', count, 40)
     .option('--hosts <count>', 'the size of the cluster: 2 or 3', size, 3)
     .option('--minutes <count>', 'begin no step after this time', count)
-    .option('--deb <file>', 'install this package instead of building one')
+    .option('--real', 'play on Debian hosts with Docker instead of simulated ones; needs root')
+    .addOption(
+      new Option('--deb <file>', 'install this package there instead of building one').implies({
+        real: true,
+      }),
+    )
     .option('--replay <sequences...>', 'play these sequences, or those in these files, instead of seeds')
     .option('--rules <list>', 'check only these rules', rules, [...RULES])
     .option('--keep-going', 'go on with a sequence after it has broken a rule')

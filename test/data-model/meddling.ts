@@ -1,13 +1,13 @@
 /* What the operations of the meddling user have in common. */
 
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
-import type { Host } from '../real/hosts/host.ts'
 import { type Mount, nameOf } from './compose.ts'
 import type { Project } from './model.ts'
 import { onHost } from './observe.ts'
 import type { Sketch } from './operation.ts'
 import { violation } from './oracle.ts'
 import type { Play } from './play.ts'
+import type { Host } from './rigs/rig.ts'
 
 /** Tells the generator whether the project probably runs its present file. */
 export function isSettled({ isDeployed, isStopped, isEdited }: Sketch): boolean {

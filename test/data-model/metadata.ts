@@ -1,28 +1,38 @@
 /* Gives markers an ACL and an extended attribute, which every operation must carry along. */
 
-import { execFile } from 'node:child_process'
 import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { getAttribute, trySetAttribute } from '../../providers/projects/data/move/helper/system-calls.ts'
 
-const run = promisify(execFile)
+const [ACL, NOTE] = ['system.posix_acl_access', 'user.marker']
+/** What `setfacl -m u:7:r` stores: a version, and the tag, the rights and the id of each entry. */
+const USER_7_READS = Buffer.from(
+  '02000000 01000600ffffffff 0200040007000000 04000400ffffffff 10000400ffffffff 20000400ffffffff'.replaceAll(
+    ' ',
+    '',
+  ),
+  'hex',
+).toString('latin1')
 
 /** Creates an empty file with both. It gets its name last, so that no snapshot has the file without them. */
 export async function createWithMetadata(dir: string, file: string): Promise<void> {
   const pending = join(dir, `.${file}`)
   await writeFile(pending, '')
-  await run('setfacl', ['-m', 'u:7:r', pending])
-  await run('setfattr', ['-n', 'user.marker', '-v', file, pending])
+  trySetAttribute(pending, ACL, USER_7_READS)
+  trySetAttribute(pending, NOTE, file)
+  if (!hasMetadata(pending, file)) throw new Error(`${dir} does not store an ACL and an attribute`)
   await rename(pending, join(dir, file))
 }
 
-/** Returns those of the files that lack either; none if they cannot be read, as when their container has ended. */
-export async function withoutMetadata(dir: string, files: readonly string[]): Promise<string[]> {
-  if (files.length === 0) return []
-  const dump = await run('getfattr', ['--dump', '--match=-', ...files.map((file) => join(dir, file))]).catch(
-    () => null,
-  )
-  if (dump === null) return []
-  const withAcl = dump.stdout.split('\n\n').filter((block) => block.includes('system.posix_acl_access='))
-  return files.filter((file) => !withAcl.some((block) => block.includes(`user.marker="${file}"`)))
+/** Whether a marker lacks either. False if it cannot be read, as when its container has ended. */
+export function lacksMetadata(dir: string, file: string): boolean {
+  try {
+    return !hasMetadata(join(dir, file), file)
+  } catch {
+    return false
+  }
+}
+
+function hasMetadata(path: string, file: string): boolean {
+  return getAttribute(path, ACL) === USER_7_READS && getAttribute(path, NOTE) === file
 }

@@ -1,11 +1,9 @@
-/* Looks at the hosts without asking the product, and without starting a process: through Docker's API and /proc. */
+/* Looks at the hosts without starting a process: through /proc, and the sockets of Docker and of the agent. */
 
-import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { type Dirent, existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { connect } from 'node:net'
 import { posix } from 'node:path'
-import { httpRequest } from '../../runtime/http-request.ts'
-import { PROJECTS_DIR } from '../lab/lab.ts'
-import type { Host } from '../real/hosts/host.ts'
+import { type HttpResponse, httpRequest } from '../../runtime/http-request.ts'
 import {
   type Identity,
   INNER,
@@ -17,6 +15,7 @@ import {
 } from './compose.ts'
 import type { Markers } from './model.ts'
 import type { RunningService, Sighting } from './oracle.ts'
+import type { Host } from './rigs/rig.ts'
 
 /** A running container of a project, with the folder of this machine through which its files can be reached. */
 export interface Container extends RunningService {
@@ -30,7 +29,8 @@ interface Volume {
 }
 
 const LINKS_MAX = 40
-const DATA_ROOTS = `/var/lib/docker/volumes ${PROJECTS_DIR} /srv /home`
+export const PROJECTS_DIR = '/var/lib/constellation-projects'
+const DATA_ROOTS = ['/var/lib/docker/volumes', PROJECTS_DIR, '/srv', '/home']
 
 /** A path of a host, as this machine reaches it. */
 export function onHost(host: Host, path: string): string {
@@ -114,14 +114,32 @@ export async function pathsOf(host: Host, name: Name): Promise<string[]> {
 }
 
 /** Whether a file of this name is anywhere among the data of the host. */
-export async function hasFile(host: Host, file: string): Promise<boolean> {
-  return (await host.run(`find ${DATA_ROOTS} -name ${file} -print -quit 2>/dev/null || :`)).out !== ''
+export function hasFile(host: Host, file: string): boolean {
+  return DATA_ROOTS.some((root) => pathsBelow(host, root).some((path) => posix.basename(path) === file))
+}
+
+/** The paths of all below a folder of a host, other than folders. It follows no links, and leaves out what vanishes meanwhile. */
+export function* pathsBelow(host: Host, folder: string): Generator<string> {
+  for (const entry of entriesOf(onHost(host, folder)))
+    if (entry.isDirectory()) yield* pathsBelow(host, `${folder}/${entry.name}`)
+    else yield `${folder}/${entry.name}`
+}
+
+/** Asks the agent of a host for `/api/v1/PATH`, which costs far less than a command. @throws Error unless the status is 200 */
+export async function api<T>(host: Host, path: string): Promise<T> {
+  const { status, text } = await ask(host, '/run/constellation/agent.sock', `/api/v1/${path}`)
+  if (status !== 200) throw new Error(`${host.name} answers ${path} with ${text}`)
+  return JSON.parse(text)
+}
+
+function ask(host: Host, socket: string, path: string): Promise<HttpResponse> {
+  const connection = { createConnection: () => connect(onHost(host, socket)) }
+  return httpRequest(`http://localhost${path}`, { connection, bytesMax: 1 << 22 })
 }
 
 /** Null if Docker has no such thing. */
 async function docker<T>(host: Host, path: string): Promise<T | null> {
-  const connection = { createConnection: () => connect(onHost(host, '/run/docker.sock')) }
-  const { status, text } = await httpRequest(`http://localhost${path}`, { connection, bytesMax: 1 << 22 })
+  const { status, text } = await ask(host, '/run/docker.sock', path)
   if (status === 404) return null
   if (status !== 200) throw new Error(`Docker on ${host.name} answers ${path} with ${text}`)
   return JSON.parse(text)
@@ -153,8 +171,12 @@ export function markersOf(files: readonly string[]): Markers {
 
 /** The names in a folder of this machine; none if it cannot be read. */
 export function list(dir: string): string[] {
+  return entriesOf(dir).map(({ name }) => name)
+}
+
+function entriesOf(dir: string): Dirent[] {
   try {
-    return readdirSync(dir)
+    return readdirSync(dir, { withFileTypes: true })
   } catch {
     return []
   }

@@ -1,9 +1,9 @@
 /* What an operation consists of: how the generator draws it, and how it is played. */
 
-import type { Host } from '../real/hosts/host.ts'
 import type { Cluster } from './cluster.ts'
 import type { Project } from './model.ts'
 import type { Play } from './play.ts'
+import type { Host } from './rigs/rig.ts'
 
 /** What the generator guesses about a project, as if each step succeeded. It only makes useful steps likelier. */
 export interface Sketch {

@@ -31,6 +31,7 @@ export const RULES = [
   'way-out',
   'kit',
   'login',
+  'claims',
 ] as const
 export type Rule = (typeof RULES)[number]
 

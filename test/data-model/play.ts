@@ -2,10 +2,10 @@
 
 import { constants, mkdirSync, writeFileSync } from 'node:fs'
 import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
-import { quoted } from '../lab/lab.ts'
+import { shellQuote } from '../../runtime/shell-quote.ts'
 import type { Finished } from '../real/command.ts'
-import type { Host } from '../real/hosts/host.ts'
 import { audit } from './audit.ts'
+import { Claims } from './claims.ts'
 import type { Cluster } from './cluster.ts'
 import { composeFile, folderOf, type Mount, type Spec } from './compose.ts'
 import { guardsAddedBy, guardsRemovedBy } from './guards.ts'
@@ -14,6 +14,7 @@ import { checkServers } from './meddling.ts'
 import { type Contents, either, Model, type Possible, type Project } from './model.ts'
 import { onHost } from './observe.ts'
 import { judgeOutput, judgeRefusal, RULES, type Rule, type Violation, violation } from './oracle.ts'
+import type { Host } from './rigs/rig.ts'
 import { checkSealed } from './sealed.ts'
 import { Visitor } from './visitor.ts'
 import { type Look, Watch } from './watch.ts'
@@ -81,6 +82,7 @@ export class Play {
   /** The next check asks for the places again, even if each marker is where it was. */
   auditsThoroughly = false
   readonly #options: PlayOptions
+  readonly #claims = new Claims(this)
   /** What services may have found at a start since the last check. */
   #before = new Map<string, Possible>()
   #operatingCommands = 0
@@ -125,7 +127,7 @@ export class Play {
 
   /** Runs a shell command on a host, and writes it into the log. */
   async shell(host: Host, command: string): Promise<Result> {
-    const limited = `timeout ${COMMAND_SECONDS_MAX} sh -ec ${quoted(command)}`
+    const limited = `timeout ${COMMAND_SECONDS_MAX} sh -ec ${shellQuote(command)}`
     const finished = await host.run(limited, '', 2_000 * COMMAND_SECONDS_MAX)
     const text = `${finished.out}${finished.err}`
     this.#options.log(
@@ -180,6 +182,7 @@ export class Play {
     const retireAgain = isDeploy && spec ? visitor.expectPassword(project, spec) : undefined
     const printed = await this.command(project, isVerbose ? `${words} --verbose` : words, isByColleague)
     const ended = { ...printed, isDone: printed.isDone || DONE_BUT_CLOSED.test(printed.text) }
+    if (printed.isDone) this.report(...(await this.#claims.judgeDone(project, words, printed.text)))
     if (ended.isDone) await visitor.keepOut(project, guardsAddedBy(words, spec))
     if (ended.isDone && isDeploy && spec) visitor.retirePasswords(project, spec)
     const isInterrupted = ended.isDone && interruption !== undefined
@@ -239,6 +242,7 @@ export class Play {
     this.watch.enterSeen(look)
     if (this.#options.rules.includes('listed')) await audit(this, look)
     this.watch.adopt(look)
+    if (this.#options.rules.includes('claims')) this.report(...(await this.#claims.judge(look.running)))
     for (const project of excused) project.mustRun = true
     this.#before = new Map([...this.model.stores.values()].map(({ id, possible }) => [id, possible]))
     await this.watch.write(look, writers)

@@ -1,9 +1,9 @@
 /* The markers that a project with `--confirm-writes` receives through Traefik. */
 
 import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
-import type { Host } from '../real/hosts/host.ts'
 import { credentialsOf, siteOf } from './compose.ts'
 import type { Model, Project, Store } from './model.ts'
+import type { Host } from './rigs/rig.ts'
 import type { Look, Watch } from './watch.ts'
 
 /** Longer than a holder waits for its standby before it tries to go on alone. */

@@ -1,9 +1,10 @@
 /* Plays several sequences side by side on one cluster. They wait for each other at each operation on a host. */
 
-import type { Cluster } from './cluster.ts'
+import { Cluster } from './cluster.ts'
 import { HOST_OPERATIONS, PROJECT_OPERATIONS } from './operations/all.ts'
 import type { Rule, Violation } from './oracle.ts'
 import { Play } from './play.ts'
+import type { Rig } from './rigs/rig.ts'
 import { formatSequence, type Step } from './sequence.ts'
 
 export interface Sequence {
@@ -31,8 +32,8 @@ export interface Played {
 export interface RunOptions {
   readonly rules: readonly Rule[]
   readonly keepsGoing: boolean
-  /** No step begins after this time, in milliseconds since 1970. */
-  readonly endMs: number
+  /** No step begins once this is true. */
+  isTimeUp(): boolean
   tell(line: string): void
   log(sequence: string, text: string): void
 }
@@ -58,12 +59,18 @@ export function requireKnown(steps: readonly Step[]): void {
     throw new Error(`"${unknown[0]}" is no operation; these are: ${known.join(', ')}`)
 }
 
-/** The operations on hosts of each sequence must be a beginning of those of the longest. */
+/** Forms a cluster, and plays on it. The operations on hosts of each sequence must be a beginning of those of the longest. */
 export async function playTogether(
-  cluster: Cluster,
+  rig: Rig,
   sequences: readonly Sequence[],
   options: RunOptions,
 ): Promise<Played[]> {
+  const cluster = new Cluster(rig)
+  const names = new Set(sequences.flatMap(({ steps }) => steps.map(([name]) => name)))
+  await cluster.found({
+    confirms: names.has('confirm'),
+    hasLogins: names.has('route') || names.has('old-copy'),
+  })
   const lanes = sequences.map(({ name, steps }, at): Lane => {
     const play = new Play(cluster, at + 1, { rules: options.rules, log: (text) => options.log(name, text) })
     return {
@@ -74,8 +81,7 @@ export async function playTogether(
       isOver: false,
     }
   })
-  const isDue = ({ isOver, at, steps }: Lane): boolean =>
-    !isOver && at < steps.length && Date.now() < options.endMs
+  const isDue = ({ isOver, at, steps }: Lane): boolean => !isOver && at < steps.length && !options.isTimeUp()
   const checkAll = (open: readonly Lane[]) => Promise.all(open.map(({ play }) => play.check(play.projects)))
   let end: (() => Promise<unknown>) | undefined
   for (;;) {

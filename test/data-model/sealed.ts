@@ -1,7 +1,5 @@
 /* The rule for a project whose env file SOPS has encrypted. */
 
-import { dirname } from 'node:path'
-import { readOrEmpty } from '../../runtime/read.ts'
 import { MARKERS } from '../providers/sops/fixtures.ts'
 import { containersOn } from './observe.ts'
 import { violation } from './oracle.ts'
@@ -11,8 +9,8 @@ import type { Play } from './play.ts'
 export async function checkSealed(play: Play): Promise<void> {
   for (const project of play.projects.filter(({ deployed }) => deployed?.sealedEnvFile)) {
     const running = await Promise.all(play.cluster.living.map((host) => containersOn(host, [project.name])))
-    for (const { host, service, root } of running.flat()) {
-      const variables = readOrEmpty(`${dirname(root)}/environ`)
+    for (const { host, service, id } of running.flat()) {
+      const { out: variables } = await play.cluster.host(host).run(`docker exec ${id} env`)
       // A container that has ended meanwhile has no variables at all.
       if (variables === '') continue
       const where = `${service} of ${project.name} on ${host}`

@@ -1,9 +1,9 @@
 import t, { type Test } from 'tap'
 import { until } from '../until.ts'
-import { PAGE } from './cluster.ts'
 import { credentialsOf } from './compose.ts'
 import { guardsAddedBy, guardsRemovedBy } from './guards.ts'
 import { Model } from './model.ts'
+import { PAGE } from './rigs/rig.ts'
 import { Visitor } from './visitor.ts'
 
 const FILE = { revision: 1, mounts: [], hasDomain: true }
@@ -18,7 +18,7 @@ function site(t: Test) {
     const status = answers[name]['authorization' in headers ? 1 : 0]
     return { status, text: status === 200 ? PAGE : '' }
   }
-  const visitor = new Visitor({ living, get }, () => {}, { pauseMs: 1, learningMsMax: 50 })
+  const visitor = new Visitor({ living, rig: { get } }, () => {}, { pauseMs: 1, learningMsMax: 50 })
   t.teardown(() => visitor.leave())
   const project = new Model().addProject('a', { name: 'shop', port: 9000, desk: 'n1' })
   Object.assign(project, { deployed: FILE, isVisited: true })
@@ -63,7 +63,7 @@ t.test(
       return isRight ? { status: 200, text: PAGE } : { status: 401, text: '' }
     }
     const living = [{ name: 'n1', isOn: true }]
-    const visitor = new Visitor({ living, get }, () => {}, { pauseMs: 1, learningMsMax: 50 })
+    const visitor = new Visitor({ living, rig: { get } }, () => {}, { pauseMs: 1, learningMsMax: 50 })
     t.teardown(() => visitor.leave())
     const project = new Model().addProject('a', { name: 'shop', port: 9000, desk: 'n1' })
     const fileWith = (password: number) => ({

@@ -2,13 +2,14 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from '../../agent/findings/finding.ts'
-import { api } from '../lab/contenders/constellation.ts'
-import type { Host } from '../real/hosts/host.ts'
-import { type Cluster, GRACE_SECONDS, PAGE } from './cluster.ts'
+import { type Cluster, GRACE_SECONDS } from './cluster.ts'
 import { credentialsOf, type LabelLogin, type Spec } from './compose.ts'
 import { type Entrance, entranceOf, GUARDS, type Guard, isInLabels } from './guards.ts'
 import type { Project } from './model.ts'
+import { api } from './observe.ts'
 import { type Violation, violation } from './oracle.ts'
+import type { Host } from './rigs/rig.ts'
+import { PAGE } from './rigs/rig.ts'
 
 /** The pause between two requests, and how long a Traefik may take to learn of a change. That is patience on a busy machine, not a bound on the product. */
 const PACE = { pauseMs: 500, learningMsMax: 40_000 }
@@ -28,7 +29,7 @@ interface Trial {
 type Password = number | null
 
 export class Visitor {
-  readonly #cluster: Pick<Cluster, 'living' | 'get'>
+  readonly #cluster: Pick<Cluster, 'living' | 'rig'>
   readonly #log: (text: string) => void
   readonly #pace: typeof PACE
   readonly #trials = new Map<Project, Map<Guard, Trial>>()
@@ -36,7 +37,7 @@ export class Visitor {
   /** When each project last changed to a version that lacks one of its logins, or has a former password. */
   readonly #lackingSinceMs = new Map<Project, number>()
 
-  constructor(cluster: Pick<Cluster, 'living' | 'get'>, log: (text: string) => void, pace = PACE) {
+  constructor(cluster: Pick<Cluster, 'living' | 'rig'>, log: (text: string) => void, pace = PACE) {
     this.#pace = pace
     this.#cluster = cluster
     this.#log = log
@@ -189,7 +190,7 @@ export class Visitor {
     password: Password = null,
   ): Promise<number | string> {
     const headers = password === null ? {} : { authorization: `Basic ${btoa(credentialsOf(password))}` }
-    return this.#cluster.get(host, port, path, { ...headers, host: site }).then(
+    return this.#cluster.rig.get(host, port, path, { ...headers, host: site }).then(
       ({ status, text }) => (text.includes(PAGE) ? 'page' : status),
       (error: Error) => `"${error.message}"`,
     )

@@ -3,14 +3,13 @@
 import { open } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
-import { api } from '../lab/contenders/constellation.ts'
-import type { Host } from '../real/hosts/host.ts'
 import type { Cluster } from './cluster.ts'
 import { type Mount, nameOf } from './compose.ts'
 import { Ledger } from './ledger.ts'
-import { createWithMetadata, withoutMetadata } from './metadata.ts'
+import { createWithMetadata, lacksMetadata } from './metadata.ts'
 import { type Contents, isUser, type Model, mountsOf, type Project, type Store } from './model.ts'
 import {
+  api,
   type Container,
   containersOn,
   hasFile,
@@ -22,6 +21,7 @@ import {
   startLines,
 } from './observe.ts'
 import { fits, judge, type Observation, type Rule, runs, type Sighting, type Violation } from './oracle.ts'
+import type { Host } from './rigs/rig.ts'
 import { postMarker, routedStores } from './route.ts'
 
 /** How long a project may stay down or busy. Patience on a busy machine, not a bound on the product. */
@@ -111,9 +111,9 @@ export class Watch {
         ...services,
         starts,
         named,
-        vanished: await this.#vanished([...services.mounted, ...named]),
+        vanished: this.#vanished([...services.mounted, ...named]),
       }
-      const violations = [...judge(this.#model, look, before), ...(await this.#stripped(look))].filter(
+      const violations = [...judge(this.#model, look, before), ...this.#stripped(look)].filter(
         ({ rule, lasting }) => rules.includes(rule) && !this.#reported.has(lasting ?? ''),
       )
       const mayPass =
@@ -233,8 +233,8 @@ export class Watch {
       const mount = this.#keptMount(store.id, ...store.users)
       if (mount !== undefined) this.enter(file, mount, true)
     } catch (error) {
-      // Without these programs no marker would be written, and every sequence would pass.
-      if (/spawn|not supported/.test(String(error))) throw error
+      // No marker could be written on such a disk, and every sequence would pass.
+      if (/does not store|ENOTSUP/.test(String(error)) && !this.#cluster.hasFullDisk) throw error
       this.#model.allow(store, before)
     }
   }
@@ -247,15 +247,12 @@ export class Watch {
   }
 
   /** Reports the stores in which a marker has lost its ACL or its attribute. */
-  async #stripped({ mounted }: Look): Promise<Violation[]> {
+  #stripped({ mounted }: Look): Violation[] {
     const violations: Violation[] = []
     for (const { store, host, dir, markers } of mounted) {
       if (this.everDumped.has(store)) continue
       const files = markers.split(' ').map((number) => markerFile(this.#prefix, Number(number)))
-      const [file] = await withoutMetadata(
-        dir,
-        files.filter((each) => this.#withMetadata.has(each)),
-      )
+      const file = files.find((each) => this.#withMetadata.has(each) && lacksMetadata(dir, each))
       const text = `the marker ${file} of ${store} on ${host} has lost its ACL or its attribute`
       if (file !== undefined)
         violations.push({ rule: '1', kind: 'stripped', text, lasting: `stripped ${store}` })
@@ -298,7 +295,7 @@ export class Watch {
   }
 
   /** Searches the disks for the stores that nobody sees. A pool of a removed project need not be mounted, so it cannot be searched. */
-  async #vanished(seen: readonly Sighting[]): Promise<string[]> {
+  #vanished(seen: readonly Sighting[]): string[] {
     const { living, hosts } = this.#cluster
     const hidden = [...this.#model.projects.values()].filter(
       ({ hadPool, deployed }) => hadPool && deployed === null,
@@ -311,7 +308,7 @@ export class Watch {
       if (!newest || mayBeGone || hidden.some(({ name }) => users.includes(name))) continue
       if (seen.some(({ store, markers }) => store === id && fits(possible, markers))) continue
       const file = markerFile(this.#prefix, Number(newest))
-      if (!(await Promise.all(living.map((host) => hasFile(host, file)))).includes(true)) vanished.push(id)
+      if (!living.some((host) => hasFile(host, file))) vanished.push(id)
     }
     return vanished
   }

@@ -1,13 +1,14 @@
 /* A project whose variables and paths differ by host. The model has one place for each store, so this operation keeps its own markers. */
 
 import { mkdirSync, writeFileSync } from 'node:fs'
-import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
-import { IMAGE_FILES } from '../cluster.ts'
 import { onHost } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import { violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
+import { IMAGE_FILES } from '../rigs/rig.ts'
+import { setMeta } from './hosts.ts'
 
 /** Neither YAML, nor Compose, nor a shell may take this for more than text. */
 const ODD = `a: "$HOME" \${B:?} #'`
@@ -61,17 +62,6 @@ function projectOf(play: Play, name: string, first: Host, hasDataByHost: boolean
   return { run, inside, sees }
 }
 
-async function setMeta(play: Play, host: Host, meta: string): Promise<void> {
-  const folder = onHost(host, '/etc/systemd/system/constellation.service.d')
-  mkdirSync(folder, { recursive: true })
-  writeFileSync(
-    `${folder}/meta.conf`,
-    meta && `[Service]\nEnvironment=${JSON.stringify(`CONSTELLATION_NODE_META=${meta}`)}\n`,
-  )
-  await host.must('systemctl daemon-reload; systemctl restart constellation')
-  await play.cluster.whole()
-}
-
 async function playTied(play: Play, name: string, [first, second, third]: readonly Host[]): Promise<void> {
   const { run, inside, sees } = projectOf(play, name, first, true)
   const refusal = /app.yaml:12: the name or path/
@@ -82,7 +72,7 @@ async function playTied(play: Play, name: string, [first, second, third]: readon
   await sees(first, 'a b c')
   await inside(second, 'touch /folder/d /path/e /volume/f')
   await run(`constellation projects move ${name} ${third.name} --from ${second.name}`, refusal)
-  await setMeta(play, second, `disk=new,note=${ODD}`)
+  await setMeta(play.cluster, [], second, `disk=new,note=${ODD}`)
   await sees(second, 'd e f', ODD)
   await run('constellation doctor', /keeps an earlier address or meta/)
   await run(`constellation projects data ${name}`, new RegExp(`/srv/${name}/usual-${second.name}`))
@@ -94,7 +84,7 @@ async function playTied(play: Play, name: string, [first, second, third]: readon
   await run(`constellation projects restore ${name} --on ${second.name} --yes`)
   await sees(second, 'd e f', ODD)
   await run(`constellation deploy --yes --on ${first.name}`)
-  await setMeta(play, second, '')
+  await setMeta(play.cluster, [], second, '')
   await run(`constellation projects release ${name} --yes; docker compose up -d`)
   await sees(first, 'a b c')
   await run('docker compose down')
@@ -130,7 +120,6 @@ async function playMoving(play: Play, name: string, [first, second]: readonly Ho
 }
 
 const KINDS = { tied: playTied, removed: playRemoved, moving: playMoving }
-let count = 0
 
 export const BY_HOST: Readonly<Record<string, HostOperation>> = {
   'by-host': {
@@ -139,7 +128,10 @@ export const BY_HOST: Readonly<Record<string, HostOperation>> = {
     draw: (dice) => [dice.pick(Object.keys(KINDS))],
     async run(cluster, [play], host, kind) {
       await host.must(`docker image inspect by-host || docker import ${IMAGE_FILES} by-host`)
-      await KINDS[kind](play, `${kind}${++count}`, [host, ...cluster.hosts.filter((each) => each !== host)])
+      await KINDS[kind](play, `${kind}${play.model.nextMarker()}`, [
+        host,
+        ...cluster.hosts.filter((each) => each !== host),
+      ])
     },
   },
 }

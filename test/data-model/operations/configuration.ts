@@ -49,7 +49,7 @@ async function edit(play: Play, project: Project, how: string): Promise<void> {
   const [base, mine] = [project.deployed?.setting ?? 'first', `${how}-${play.outcomes.length}`]
   if (!(await deployWith(base, '--overwrite ./conf')).isDone) return
   await expectLive(play, project, base)
-  using _ = hook(play, project, play.cluster.names, `if grep -qs broken ${FILE}; then exit 1; fi`)
+  using _ = hook(play, project, play.cluster.names, `grep -qs broken ${FILE} && exit 1 || :`)
   const hasConflict = how === 'keep-live' || how === 'overwrite'
   if (hasConflict) {
     writeFileSync(await liveFile(play, project), 'theirs')

@@ -1,11 +1,11 @@
 /* `--confirm-writes`: turning it on and off, and the last writes before a power cut. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import type { Project } from '../model.ts'
 import { type ProjectOperation, when } from '../operation.ts'
 import type { Play } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
 import { routedStandby, routedStores } from '../route.ts'
 import { deploy, deployed, standbyFlags } from './projects.ts'
 

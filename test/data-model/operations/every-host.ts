@@ -4,14 +4,15 @@
  */
 
 import type { ProjectDetail } from '../../../agent/features/projects/api/answers.ts'
-import { api } from '../../lab/contenders/constellation.ts'
-import { quoted } from '../../lab/lab.ts'
-import type { Host } from '../../real/hosts/host.ts'
+import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { until } from '../../until.ts'
-import { type Cluster, IMAGE_FILES } from '../cluster.ts'
+import type { Cluster } from '../cluster.ts'
+import { api } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import { violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
+import { IMAGE_FILES } from '../rigs/rig.ts'
 
 const FOLDER = '/home/admin/every'
 const STORES = ['anonymous', 'folder', 'one', 'two', 'volume']
@@ -51,7 +52,7 @@ function writing(image: string, revision: number): string {
     ],
   }
   const file = JSON.stringify({ services: { db }, volumes: { db: {} }, secrets: { key: { file: './key' } } })
-  return `mkdir -p ${FOLDER}; cd ${FOLDER}; echo sesame >key; echo ${quoted(file)} >compose.yaml`
+  return `mkdir -p ${FOLDER}; cd ${FOLDER}; echo sesame >key; echo ${shellQuote(file)} >compose.yaml`
 }
 
 async function everywhere(cluster: Cluster, play: Play, late: Host): Promise<void> {

@@ -1,10 +1,9 @@
 /* Single files, and what is said about backups. */
 
 import type { FileList } from '../../../agent/features/projects/files/requests.ts'
-import { PROJECTS_DIR } from '../../lab/lab.ts'
 import { type Mount, markersDir } from '../compose.ts'
 import { isUser, mountsOf, type Project } from '../model.ts'
-import { markerFile, markersOf } from '../observe.ts'
+import { markerFile, markersOf, PROJECTS_DIR } from '../observe.ts'
 import { type ProjectOperation, when } from '../operation.ts'
 import { fits, violation } from '../oracle.ts'
 import type { Play } from '../play.ts'

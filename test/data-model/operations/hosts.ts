@@ -1,15 +1,15 @@
 /* What happens to a whole host. */
 
+import { statfsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { WhatIfAnswer } from '../../../agent/features/what-if/answers.ts'
-import { api } from '../../lab/contenders/constellation.ts'
-import { PROJECTS_DIR } from '../../lab/lab.ts'
-import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
-import { type Cluster, FAKETIME } from '../cluster.ts'
+import type { Cluster } from '../cluster.ts'
 import type { Project } from '../model.ts'
+import { api, onHost } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import type { Play, Result } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
 import { newestBackup } from './backups.ts'
 import { writeUntilCut } from './confirm.ts'
 import { restoreApart, reunite } from './separation.ts'
@@ -20,8 +20,8 @@ const NOTICE_MS = 75_000
 export const LOSS_SLACK_MS = 6_000
 const RECOVERIES_MAX = 8
 const RECOVERY_PAUSE_MS = 10_000
+export const DROP_INS = '/etc/systemd/system/constellation.service.d'
 const FILLER = '/srv/filler'
-const DROP_IN = '/run/systemd/system/constellation.service.d/clock.conf'
 
 export const HOSTS = {
   /** `cut n1 wait|recover [must]`: a power cut. With `recover`, the user brings up elsewhere what stays down, before the host returns. */
@@ -78,7 +78,7 @@ export const HOSTS = {
   absent: {
     weight: 1.5,
     async run(cluster, plays, host) {
-      await restartAgent(cluster, plays, host, 'systemctl stop constellation; sleep 45')
+      await restartAgent(cluster, plays, host, () => host.must('systemctl stop constellation; sleep 45'))
       await afterReturn(cluster, plays)
     },
   },
@@ -139,8 +139,10 @@ export const HOSTS = {
     draw: (dice) => [dice.pick(['0', '200'])],
     async run(cluster, _, host, megabytes) {
       cluster.hasFullDisk = true
-      const free = `$(( $(stat -f -c '%f * %S' ${PROJECTS_DIR}) - ${megabytes} * 1000000 ))`
-      await host.run(`fallocate -l ${free} ${FILLER}`)
+      const { bfree, bsize } = statfsSync(onHost(host, '/srv'))
+      await host.run(
+        `touch ${FILLER}; fallocate --length ${bfree * bsize - 1e6 * Number(megabytes)} ${FILLER}`,
+      )
     },
     async end(cluster, _, host) {
       await host.must(`rm -f ${FILLER}`)
@@ -152,17 +154,16 @@ export const HOSTS = {
     weight: 2,
     draw: (dice) => [dice.pick(['+30d', '+30d', '-2d'])],
     async run(cluster, plays, host, offset) {
-      if (!cluster.hasFaketime) return false
-      const variables = `LD_PRELOAD=${FAKETIME} FAKETIME=${offset} FAKETIME_DONT_FAKE_MONOTONIC=1 NO_FAKE_STAT=1`
       cluster.hadWrongClock = true
-      return restartAgent(
-        cluster,
-        plays,
-        host,
-        `mkdir -p $(dirname ${DROP_IN}); printf '[Service]\\nEnvironment=${variables}\\n' >${DROP_IN}`,
-      )
+      await restartAgent(cluster, plays, host, () => cluster.rig.setClock(host, Number.parseInt(offset, 10)))
     },
-    end: (cluster, plays, host) => restartAgent(cluster, plays, host, `rm -f ${DROP_IN}`),
+    end: (cluster, plays, host) => restartAgent(cluster, plays, host, () => cluster.rig.setClock(host, 0)),
+  },
+  /** `zone n1 attic|cellar`: the host is in that zone from now on. */
+  zone: {
+    weight: 2,
+    draw: (dice) => [dice.pick(['attic', 'cellar'])],
+    run: (cluster, plays, host, zone) => setMeta(cluster, plays, host, `zone=${zone}`),
   },
 } satisfies Record<string, HostOperation>
 
@@ -218,15 +219,23 @@ export async function allowTakeover(
   }
 }
 
+/** Restarts the agent of a host with this `node.meta`, such as `zone=attic,disk=ssd`. */
+export function setMeta(cluster: Cluster, plays: readonly Play[], host: Host, meta: string): Promise<void> {
+  const text = meta && `[Service]\nEnvironment=${JSON.stringify(`CONSTELLATION_NODE_META=${meta}`)}\n`
+  const write = `mkdir -p ${DROP_INS}; cat >${DROP_INS}/meta.conf; sync; systemctl daemon-reload`
+  return restartAgent(cluster, plays, host, () => host.must(write, text))
+}
+
 /** A restart that takes too long leads to a takeover. */
 async function restartAgent(
   cluster: Cluster,
   plays: readonly Play[],
   host: Host,
-  prepare: string,
+  prepare: () => Promise<unknown>,
 ): Promise<void> {
   await forEach(plays, (play, project) => allowTakeover(play, project, host))
-  await host.must(`${prepare}; systemctl daemon-reload; systemctl restart constellation`)
+  await prepare()
+  await host.must('systemctl restart constellation')
   await cluster.whole()
   await forEach(plays, (play, project) => play.watch.atRest(project))
 }

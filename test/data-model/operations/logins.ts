@@ -1,6 +1,5 @@
 /* Routes, their logins and closed ports. Only the seeds with logins draw these operations. */
 
-import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { type Cluster, MIDDLEWARE } from '../cluster.ts'
 import { folderOf } from '../compose.ts'
@@ -9,6 +8,7 @@ import { Model, type Project } from '../model.ts'
 import { containersOn } from '../observe.ts'
 import { type HostOperation, type ProjectOperation, when } from '../operation.ts'
 import type { Play } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
 import { afterReturn, allowTakeover, forEach, untilMissed } from './hosts.ts'
 import { buildImage, crashAfterDeploy, deploy, deployed, withDomain } from './projects.ts'
 

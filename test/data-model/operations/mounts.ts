@@ -1,8 +1,6 @@
 /* A user who edits mounts, and who mounts disks, file servers and single files. */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import type { Host } from '../../real/hosts/host.ts'
-import { BINDFS } from '../cluster.ts'
 import { INNER, type Mount, markersDir, type Spec, sourceText } from '../compose.ts'
 import { dirOf, homeOf, isSettled, pathOn, SERVED, writeByHand } from '../meddling.ts'
 import type { Project } from '../model.ts'
@@ -10,6 +8,7 @@ import { list, markersOf, onHost } from '../observe.ts'
 import { type ProjectOperation, storesIn, when } from '../operation.ts'
 import { fits, violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
 import { followWayOut, judgeWayOut, startAgain } from '../ways-out.ts'
 import { deploy, otherHost, PROJECTS, standbyFlags, stop, takeEditsBack } from './projects.ts'
 
@@ -127,7 +126,7 @@ export const MOUNTS = {
     },
     async run(play, project, how) {
       const home = await homeOf(play, project)
-      if (home === undefined || !play.cluster.hasBindfs || project.file.servers !== undefined) return false
+      if (home === undefined || project.file.servers !== undefined) return false
       const flags = how === 'standby' ? standbyFlags(project, 'auto') : ''
       const spec = { ...project.file, servers: [await serveFolder(play, project, home)] }
       const result = await deployFile(play, project, spec, flags)
@@ -185,15 +184,13 @@ async function deployAnew(play: Play, project: Project, spec: Spec): Promise<voi
   await deployFile(play, project, spec, '')
 }
 
-/** Has a host mount a folder through FUSE at each boot, as a client of a file server does. Returns a folder on that mount. */
+/** Gives a host the mount of a file server with one file. Returns a folder on that mount. */
 async function serveFolder(play: Play, { name }: Project, host: Host): Promise<string> {
   const [exported, point] = [`/srv/exports/${name}`, `/srv/nas-${name}`]
   mkdirSync(onHost(host, `${exported}/photos`), { recursive: true })
   const file = `${exported}/photos/${writeByHand(play, onHost(host, `${exported}/photos`))}`
-  const unit = `[Unit]\nBefore=docker.service constellation.service\n[Install]\nWantedBy=multi-user.target
-[Service]\nType=forking\nEnvironment=LD_LIBRARY_PATH=/mnt\nExecStartPre=-mknod /dev/fuse c 10 229\nExecStart=${BINDFS} ${exported} ${point}\n`
-  writeFileSync(onHost(host, `/etc/systemd/system/nas-${name}.service`), unit)
-  await host.must(`mkdir -p ${point}; sync; systemctl enable --now nas-${name}; mountpoint ${point}`)
+  await host.must(`mkdir -p ${point}; sync`)
+  await play.cluster.rig.serveFolder(host, exported, point)
   SERVED.getOrInsert(play, new Set()).add({ host, file })
   return `${point}/photos`
 }

@@ -1,13 +1,13 @@
 /* Data under the names of the Compose file that the product has not put there. */
 
 import { lstatSync } from 'node:fs'
-import type { Host } from '../../real/hosts/host.ts'
 import { folderOf, type Mount, type Name, nameOf } from '../compose.ts'
 import { homeOf, isSettled, pathOn, writeByHand, writeUnderName } from '../meddling.ts'
 import type { Project } from '../model.ts'
 import { list, onHost, pathsOf } from '../observe.ts'
 import { type ProjectOperation, storesIn, when } from '../operation.ts'
 import type { Play } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
 import { followWayOut, judgeWayOut } from '../ways-out.ts'
 import { BY_HAND } from './by-hand.ts'
 import { buildImage, deploy, otherHost } from './projects.ts'

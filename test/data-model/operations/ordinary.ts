@@ -15,8 +15,8 @@ const LETTING_GO_MS_MAX = 300_000
 const LOOK_MS = 2000
 const SICKNESSES = {
   hang: {
-    begin: 'kill -STOP $(systemctl show -P MainPID docker)',
-    end: 'kill -CONT $(systemctl show -P MainPID docker)',
+    begin: 'kill -STOP $(systemctl show docker --value --property=MainPID)',
+    end: 'kill -CONT $(systemctl show docker --value --property=MainPID)',
   },
   stop: { begin: 'systemctl stop docker.socket docker', end: 'systemctl start docker' },
 }

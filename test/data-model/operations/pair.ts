@@ -1,12 +1,12 @@
 /* One of two hosts dies, the user takes over with one command, and the host returns. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { mountsOf } from '../model.ts'
-import { markerFile } from '../observe.ts'
+import { markerFile, pathsBelow } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import { violation } from '../oracle.ts'
+import type { Host } from '../rigs/rig.ts'
 import { afterReturn, LOSS_SLACK_MS, untilMissed } from './hosts.ts'
 import { type Pool, readyPoolsOn, standbyNow, unsentOf } from './pools.ts'
 
@@ -72,10 +72,9 @@ async function requireSetAside(pool: Pool, host: Host, files: readonly string[])
   const isSetAside = async (): Promise<boolean> => {
     await sleep(1000)
     const folders = await unsentOf(pool)
-    const found =
-      folders.length === 0 ? '' : (await host.run(`find ${folders.join(' ')} -printf '%f\\n'`)).out
+    const found = folders.flatMap((folder) => [...pathsBelow(host, folder)])
     return (
-      files.every((file) => found.split('\n').includes(file)) &&
+      files.every((file) => found.some((path) => path.endsWith(`/${file}`))) &&
       (await standbyNow(pool, host))?.node === host.name
     )
   }

@@ -3,10 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProjectDetail } from '../../../agent/features/projects/api/answers.ts'
 import type { PoolSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
-import { api } from '../../lab/contenders/constellation.ts'
-import type { Host } from '../../real/hosts/host.ts'
 import type { Project } from '../model.ts'
+import { api } from '../observe.ts'
 import type { Play } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
 import { forEach } from './hosts.ts'
 
 const READY_MS_MAX = 60_000

@@ -3,7 +3,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { until } from '../../until.ts'
-import { HOST_NAMES, IMAGE_FILES } from '../cluster.ts'
+import { HOST_NAMES } from '../cluster.ts'
 import {
   domainOf,
   folderOf,
@@ -19,6 +19,7 @@ import { markerFile, onHost, sightingsOf } from '../observe.ts'
 import { type Dice, type ProjectOperation, type Sketch, storesIn, when } from '../operation.ts'
 import { judge } from '../oracle.ts'
 import type { Change, Play, Result } from '../play.ts'
+import { IMAGE_FILES } from '../rigs/rig.ts'
 
 export const PROJECTS = {
   /** `deploy a [failing]` */

@@ -1,10 +1,10 @@
 /* A recovery from a lost host separates the projects that have shared data there. The product must say so. */
 
-import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { type Backup, mountsOf, type Project } from '../model.ts'
 import { fits, violation } from '../oracle.ts'
 import type { Play, Result } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
 import { restore } from './backups.ts'
 import { holderOf } from './projects.ts'
 

@@ -1,21 +1,19 @@
 /* A host whose disks are older than the cluster believes, a standby that is older than a backup, and a host on which programs run before the agent has mounted the pools. */
 
-import { mkdirSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { api } from '../../lab/contenders/constellation.ts'
-import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import type { Cluster } from '../cluster.ts'
 import { imageOf } from '../compose.ts'
 import { homeOf, pathOn, writeUnderName } from '../meddling.ts'
 import type { Project } from '../model.ts'
-import { markersOf, onHost } from '../observe.ts'
+import { api, markersOf } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import { fits, runs, violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
+import type { Host } from '../rigs/rig.ts'
 import { commandsIn, followWayOut } from '../ways-out.ts'
 import { backUp } from './backups.ts'
-import { afterReturn, allowTakeover, forEach, LOSS_SLACK_MS, untilMissed } from './hosts.ts'
+import { afterReturn, allowTakeover, DROP_INS, forEach, LOSS_SLACK_MS, untilMissed } from './hosts.ts'
 import { type Pool, poolsOf, readyPoolsOn, standbyNow } from './pools.ts'
 
 type Played = Pick<Pool, 'play' | 'project'>
@@ -160,10 +158,8 @@ async function bootAsAdvised(cluster: Cluster, host: Host): Promise<void> {
 }
 
 async function bootWithoutAgent(plays: readonly Play[], host: Host): Promise<void> {
-  const folder = onHost(host, '/etc/systemd/system/constellation.service.d')
-  mkdirSync(folder, { recursive: true })
-  writeFileSync(`${folder}/held-back.conf`, `[Unit]\nConditionPathExists=!${HOLD}\n`)
-  writeFileSync(onHost(host, HOLD), '')
+  const write = `mkdir -p ${DROP_INS}; cat >${DROP_INS}/held-back.conf; touch ${HOLD}; sync`
+  await host.must(write, `[Unit]\nConditionPathExists=!${HOLD}\n`)
   await cutPower(plays, host)
   await host.boot()
 }
