@@ -1,24 +1,25 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { ROWS } from '../lab/rows/all.ts'
+import { chooseShare } from './choice.ts'
 import { allEntries } from './list.ts'
-import { divide, drawnBy } from './shares.ts'
+import { divide } from './shares.ts'
 import { resultOf, stepsOf } from './steps.ts'
 
-const entry = (name, kind = 'lab', isCore = false) => ({ name, kind, args: [name], isCore })
+const entry = (name, kind = 'lab', tier = null) => ({ name, kind, args: [name], tier })
 const namesOf = ({ entries }) => entries.map(({ name }) => name)
 
 t.test('each test of the repository is in the core or in one share', async (t) => {
   const entries = allEntries()
   const times = JSON.parse(readFileSync('test/ci/times.json', 'utf8'))
   const { core, shares } = divide(entries, times)
-  const names = [core, ...shares].flatMap(namesOf)
+  const names = [...core, ...shares].flatMap(namesOf)
   t.same(names.toSorted(), [...new Set(namesOf({ entries }))].sort())
   for (const name of [
     'test/ci/ci.test.ts',
     'test/real/nat.test.ts',
     'test/packages/npm.trial.ts',
-    'lab backup-wipe',
+    'lab readme',
   ])
     t.ok(names.includes(name), name)
   const words = entries.flatMap(({ args }) => args)
@@ -34,17 +35,23 @@ t.test('each test of the repository is in the core or in one share', async (t) =
   )
 })
 
-t.test('shares are filled by time, a new test is in the core, and each share can be drawn', async (t) => {
+t.test('shares are filled by time, and a new test is in the core', async (t) => {
   const times = { fixed: 5, a: 400, b: 400, c: 100, huge: 2000 }
   const { core, shares } = divide(
-    [...Object.keys(times), 'new'].map((name) => entry(name, 'lab', name === 'fixed')),
+    [...Object.keys(times), 'new'].map((name) => entry(name, 'lab', name === 'fixed' ? 'simulation' : null)),
     times,
   )
-  t.same([core, ...shares].map(namesOf), [['fixed', 'new'], ['a', 'c'], ['b'], ['huge']])
-  t.same(
-    [...'0123'].map((digit) => drawnBy(`0000000${digit}ff`, shares).name),
-    ['share 1', 'share 2', 'share 3', 'share 1'],
+  t.same([...core, ...shares].map(namesOf), [[], ['fixed'], ['new'], ['a', 'c'], ['b'], ['huge']])
+})
+
+t.test('the shares that the changes affect take turns, and else all do', async (t) => {
+  const shares = ['lab backup-kit', 'test/real/nat.test.ts', 'test/real/restic-faults.test.ts'].map(
+    (name) => ({ name, entries: [entry(name)] }),
   )
+  const chosen = (...changed) => [0, 1, 2].map((turn) => shares.indexOf(chooseShare(shares, changed, turn)))
+  t.same(chosen('README.md'), [0, 1, 2])
+  t.same(chosen('README.md', 'providers/restic/helper/tasks.ts'), [0, 2, 0])
+  t.same(chosen('test/real/nat.test.ts'), [1, 1, 1])
 })
 
 t.test('a step that dies or plays nothing fails, and only what has passed gets a time', async (t) => {

@@ -10,25 +10,33 @@ import { ROWS } from '../lab/rows/all.ts'
 import { plays } from '../lab/run.ts'
 import { isLong } from '../long.ts'
 
+/** What each run plays, in this order. */
+export const TIERS = ['npm test', 'simulation', 'contracts'] as const
+export type Tier = (typeof TIERS)[number]
+
 /** Something that passes or fails by itself. */
 export interface Entry {
   /** A file, or `lab ` and what the lab plays. */
   readonly name: string
-  readonly kind: 'lint' | 'short' | 'long' | 'trial' | 'lab' | 'data-model'
+  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lab' | 'data-model'
   /** Its arguments for the command of its kind. */
   readonly args: readonly string[]
-  /** Each run plays it. */
-  readonly isCore: boolean
+  /** Null for one that belongs into a share. */
+  readonly tier: Tier | null
 }
 
 /** These need only the Debian package of this machine's architecture. */
 export const DEBIAN_TRIALS =
   'test/packages/{cluster,debian,files,forgotten-backups,generations,kernel,reboot,setup,socket}.trial.ts'
-/** The long tests that each run plays: they guard consensus, the data of projects, and what earlier releases have stored. */
-const CORE_FILES = [
-  'test/{nemesis,sim,swim-sim,world}/**',
-  'test/providers/{projects,floating-address}/**',
-  'test/real/upgrade/**',
+/** The long tests that need no real program, and no real time. */
+const SIMULATED = [
+  'test/{sim,swim-sim}/**',
+  'test/world/{bugs.test.ts,scenes/**}',
+  'test/providers/projects/**',
+]
+/** The long tests with real parts that each run plays: they hold the fakes to the real programs, and guard consensus, data and stored formats. */
+const CONTRACTS = [
+  'test/{nemesis,world/contracts,providers/floating-address,real/upgrade}/**',
   'test/real/{pools,project-data*,project-runner,restic,standby-data}.test.ts',
   'test/real/{access,consul-api,guard,leader-faults,partition}.test.ts',
 ]
@@ -40,52 +48,50 @@ const SEEDS = ['--seed', '101', '--seeds', '6', '--minutes', '5', '--no-shrink']
 /** Returns all entries, in the order in which they are played. Call it in the root of the repository. */
 export function allEntries(): readonly Entry[] {
   const tests = globSync('test/**/*.test.ts').sort()
-  const files = (kind: Entry['kind'], names: readonly string[]): Entry[] =>
+  const files = (kind: Entry['kind'], names: readonly string[], tier: Tier | null = null): Entry[] =>
     names.map((name) => ({
       name,
       kind,
       args: [name],
-      isCore: kind === 'short' || CORE_FILES.some((pattern) => matchesGlob(name, pattern)),
+      tier: matches(name, CONTRACTS) && kind === 'long' ? 'contracts' : tier,
     }))
+  const {
+    short = [],
+    simulated = [],
+    long = [],
+  } = Object.groupBy(tests, (file) =>
+    isLong(file) ? (matches(file, SIMULATED) ? 'simulated' : 'long') : 'short',
+  )
+  const groups = [CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)].map((group) =>
+    lab([group]),
+  )
   return [
-    { name: 'lint', kind: 'lint', args: [], isCore: true },
-    ...files(
-      'short',
-      tests.filter((file) => !isLong(file)),
-    ),
-    ...files('long', tests.filter(isLong)),
+    { name: 'lint', kind: 'lint', args: [], tier: 'npm test' },
+    ...files('short', short, 'npm test'),
+    ...files('simulated', simulated, 'simulation'),
+    ...files('long', long),
     ...files('trial', globSync('test/**/*.trial.ts').sort()),
-    { ...lab(GROUP_SETS, '--short'), name: 'lab --short: groups', isCore: true },
     ...rowEntries(),
-    ...[CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)].map((group) => lab([group])),
-    { name: 'data-model', kind: 'data-model', args: SEEDS, isCore: true },
+    ...groups.map((entry): Entry => (entry.name === 'lab readme' ? { ...entry, tier: 'contracts' } : entry)),
+    { name: 'data-model', kind: 'data-model', args: SEEDS, tier: null },
+    // The simulation plays all sequences. These also need the real systemd, and what only the real Compose reads.
     replay('shutdowns'),
-    replay('includes'),
-    replay('libraries'),
     replay('by-host'),
-    replay('docker'),
-    replay('confirm'),
-    replay('every-host'),
-    replay('configuration'),
-    replay('regrouped'),
-    replay('meddling'),
-    replay('set-back'),
-    replay('behind'),
-    replay('logins'),
-    replay('two-hosts', '--hosts', '2'),
   ]
 }
 
-/** Five minutes of seeds reach few operations on hosts, so the slow ones have sequences of their own. Those in a folder are played side by side. */
-function replay(name: string, ...flags: readonly string[]): Entry {
-  const files = globSync(`test/data-model/sequences/${name}{,/*}.txt`).sort()
-  const args = ['--replay', ...files, '--no-shrink', ...flags]
-  return { name: `data-model ${name}`, kind: 'data-model', args, isCore: false }
+function matches(file: string, patterns: readonly string[]): boolean {
+  return patterns.some((pattern) => matchesGlob(file, pattern))
+}
+
+function replay(name: string): Entry {
+  const args = ['--replay', `test/data-model/sequences/${name}.txt`, '--no-shrink']
+  return { name: `data-model ${name}`, kind: 'data-model', args, tier: null }
 }
 
 function lab(played: readonly { name: string }[], ...flags: readonly string[]): Entry {
   const args = [...played.map(({ name }) => name), ...flags]
-  return { name: `lab ${args.join(' ')}`, kind: 'lab', args, isCore: false }
+  return { name: `lab ${args.join(' ')}`, kind: 'lab', args, tier: null }
 }
 
 /** One set-up of Constellation plays each row. The rows of one set-up share its hosts, since those take longer to set up than most rows to play. */

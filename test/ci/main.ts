@@ -2,9 +2,10 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
+import { chooseShare } from './choice.ts'
 import { allEntries } from './list.ts'
 import { minutesText, passedBefore, play, print } from './play.ts'
-import { divide, drawnBy, type Part, type Times } from './shares.ts'
+import { divide, type Part, type Times } from './shares.ts'
 
 interface Options {
   readonly list?: true
@@ -17,6 +18,8 @@ interface Options {
 }
 
 const TIMES = 'test/ci/times.json'
+/** The files of so many commits count as changed. */
+const RECENT_COMMITS = 20
 const EXAMPLES = `
 Examples:
   .ci/run --share 3
@@ -29,8 +32,8 @@ const times: Times = JSON.parse(readFileSync(TIMES, 'utf8'))
 const { core, shares } = divide(entries, times)
 
 async function main(options: Options): Promise<void> {
-  if (options.json) return print(JSON.stringify({ core, shares }))
-  if (options.list) return print(...[core, ...shares].flatMap(linesOf))
+  if (options.json) return print(JSON.stringify({ core, shares, chosen: chosenShare()?.name }))
+  if (options.list) return print(...[...core, ...shares].flatMap(linesOf))
   if (options.record) return record()
   const interruption = new AbortController()
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interruption.abort())
@@ -38,13 +41,19 @@ async function main(options: Options): Promise<void> {
 }
 
 function partsOf(options: Options): readonly Part[] {
-  if (options.all) return [core, ...shares]
+  if (options.all) return [...core, ...shares]
   const named = [...new Set(options.share)].map((number) => shares[Number(number) - 1] as Part)
-  if (options.core) return [core, ...named]
+  if (options.core) return [...core, ...named]
   if (named.length > 0) return named
-  const share = drawnBy(execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }), shares)
-  print(`This commit draws ${share?.name ?? 'no share'} of ${shares.length}.`)
-  return share === undefined ? [core] : [core, share]
+  const share = chosenShare()
+  print(`This commit chooses ${share?.name ?? 'no share'} of ${shares.length}.`)
+  return share === undefined ? core : [...core, share]
+}
+
+function chosenShare(): Part | undefined {
+  const git = (...args: string[]): string => execFileSync('git', args, { encoding: 'utf8' })
+  const changed = git('log', `-${RECENT_COMMITS}`, '--name-only', '--format=').split('\n')
+  return chooseShare(shares, changed, Number(git('rev-list', '--count', 'HEAD')))
 }
 
 function linesOf({ name, entries, seconds }: Part): readonly string[] {
@@ -75,7 +84,7 @@ function record(): void {
 const PLAYING = ['core', 'share', 'all', 'resume']
 await new Command('.ci/run')
   .description(
-    "Install what the tests need, and play the core and the share that the commit's hash draws. Needs root.",
+    'Install what the tests need, and play the core and one share, which the last changes choose. Needs root.',
   )
   .addOption(new Option('--list', 'print the core and the shares, with their usual times').conflicts(PLAYING))
   .addOption(new Option('--json', 'print that list as JSON').conflicts(PLAYING))

@@ -1,10 +1,10 @@
-/* Divides the list into the core and numbered shares, by the usual times. */
-import type { Entry } from './list.ts'
+/* Divides the list into the tiers of the core and numbered shares, by the usual times. */
+import { type Entry, TIERS } from './list.ts'
 
 /** The usual seconds of the entries, by name. */
 export type Times = Readonly<Record<string, number>>
 
-/** The core, or a share. */
+/** A tier of the core, or a share. */
 export interface Part {
   readonly name: string
   readonly entries: readonly Entry[]
@@ -13,34 +13,34 @@ export interface Part {
 }
 
 export interface Division {
-  readonly core: Part
+  readonly core: readonly Part[]
   /** Share 1 comes first. */
   readonly shares: readonly Part[]
 }
 
 /** How many files of a kind run at a time. */
-export const JOBS: Partial<Record<Entry['kind'], number>> = { short: 6, long: 3, trial: 3 }
+export const JOBS: Partial<Record<Entry['kind'], number>> = { short: 6, simulated: 2, long: 3, trial: 3 }
 /** The core leaves this much of a run's 50 minutes. An entry that takes longer is a share of its own. */
 const SHARE_SECONDS = 780
 
-/** Puts each entry into the core or into one share. One that `times` does not name is new, and stays in the core until it is timed. */
+/** Puts each entry into a tier or into one share. One that `times` does not name is new, and stays among the contracts until it is timed. */
 export function divide(entries: readonly Entry[], times: Times): Division {
-  const { core = [], shared = [] } = Object.groupBy(entries, ({ name, isCore }) =>
-    isCore || times[name] === undefined ? 'core' : 'shared',
+  const byTier = Map.groupBy(
+    entries,
+    ({ name, tier }) => tier ?? (times[name] === undefined ? 'contracts' : null),
   )
+  const shared = byTier.get(null) ?? []
   return {
-    core: { name: 'core', entries: core, seconds: durationOf(core, times) + (times['npm test'] ?? 0) },
+    core: TIERS.map((name) => {
+      const own = byTier.get(name) ?? []
+      return { name, entries: own, seconds: durationOf(own, times) + (times[name] ?? 0) }
+    }),
     shares: packed(shared, times).map((share, at) => ({
       name: `share ${at + 1}`,
       entries: share,
       seconds: durationOf(share, times),
     })),
   }
-}
-
-/** Returns the share that the hash of a commit chooses. */
-export function drawnBy(hash: string, shares: readonly Part[]): Part | undefined {
-  return shares[Number.parseInt(hash.slice(0, 8), 16) % shares.length]
 }
 
 /** Puts each entry into the first share that has room for it. */

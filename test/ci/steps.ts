@@ -27,6 +27,7 @@ const DEB = ['--deb', `${PACKAGES}/constellation_${VERSION}_${ARCHITECTURE}.deb`
 const COMMANDS: Readonly<Record<Entry['kind'], string>> = {
   lint: 'npm run lint',
   short: 'npm test -- --no-skips',
+  simulated: `npm test -- --no-skips --jobs ${JOBS.simulated}`,
   long: `npm test -- --no-skips --jobs ${JOBS.long}`,
   trial: `npm test -- --no-skips --jobs ${JOBS.trial}`,
   // One round says little about a time, and the machines of CI differ.
@@ -35,6 +36,7 @@ const COMMANDS: Readonly<Record<Entry['kind'], string>> = {
 }
 const TITLES: Partial<Record<Entry['kind'], string>> = {
   short: 'npm test',
+  simulated: 'scenes and simulators',
   long: 'long tests',
   trial: 'package trials',
 }
@@ -55,6 +57,7 @@ export function stepsOf(entries: readonly Entry[], ofRun: readonly Entry[]): rea
     const step = { title, command: COMMANDS[kind], args: played.flatMap(({ args }) => args), entries: played }
     // `npm test` finds its files by itself, as it does for a reader of the README.
     if (kind === 'lint' || kind === 'short') return { ...step, args: [] }
+    if (kind === 'simulated') return step
     if (kind === 'long') return [preparation('building the executable', 'npm run -s build'), step]
     return [packages, kind === 'trial' ? step : { ...step, args: [...step.args, ...DEB] }]
   })
