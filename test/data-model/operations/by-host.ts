@@ -8,7 +8,7 @@ import { violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
 import type { Host } from '../rigs/rig.ts'
 import { IMAGE_FILES } from '../rigs/rig.ts'
-import { setMeta } from './hosts.ts'
+import { META, setVariable } from './hosts.ts'
 
 /** Neither YAML, nor Compose, nor a shell may take this for more than text. */
 const ODD = `a: "$HOME" \${B:?} #'`
@@ -72,7 +72,7 @@ async function playTied(play: Play, name: string, [first, second, third]: readon
   await sees(first, 'a b c')
   await inside(second, 'touch /folder/d /path/e /volume/f')
   await run(`constellation projects move ${name} ${third.name} --from ${second.name}`, refusal)
-  await setMeta(play.cluster, [], second, `disk=new,note=${ODD}`)
+  await setVariable(play.cluster, [], second, META, `disk=new,note=${ODD}`)
   await sees(second, 'd e f', ODD)
   await run('constellation doctor', /keeps an earlier address or meta/)
   await run(`constellation projects data ${name}`, new RegExp(`/srv/${name}/usual-${second.name}`))
@@ -84,7 +84,7 @@ async function playTied(play: Play, name: string, [first, second, third]: readon
   await run(`constellation projects restore ${name} --on ${second.name} --yes`)
   await sees(second, 'd e f', ODD)
   await run(`constellation deploy --yes --on ${first.name}`)
-  await setMeta(play.cluster, [], second, '')
+  await setVariable(play.cluster, [], second, META, '')
   await run(`constellation projects release ${name} --yes; docker compose up -d`)
   await sees(first, 'a b c')
   await run('docker compose down')

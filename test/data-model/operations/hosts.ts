@@ -2,7 +2,9 @@
 
 import { statfsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { OWN_LEVEL } from '../../../agent/cluster/levels/table.ts'
 import type { WhatIfAnswer } from '../../../agent/features/what-if/answers.ts'
+import { readOrEmpty } from '../../../runtime/read.ts'
 import { until } from '../../until.ts'
 import type { Cluster } from '../cluster.ts'
 import type { Project } from '../model.ts'
@@ -21,6 +23,7 @@ export const LOSS_SLACK_MS = 6_000
 const RECOVERIES_MAX = 8
 const RECOVERY_PAUSE_MS = 10_000
 export const DROP_INS = '/etc/systemd/system/constellation.service.d'
+export const META = 'CONSTELLATION_NODE_META'
 const FILLER = '/srv/filler'
 
 export const HOSTS = {
@@ -163,7 +166,18 @@ export const HOSTS = {
   zone: {
     weight: 2,
     draw: (dice) => [dice.pick(['attic', 'cellar'])],
-    run: (cluster, plays, host, zone) => setMeta(cluster, plays, host, `zone=${zone}`),
+    run: (cluster, plays, host, zone) => setVariable(cluster, plays, host, META, `zone=${zone}`),
+  },
+  /** `older n1`: until the next operation on a host, the agent says that it has the level of the release before. */
+  older: {
+    weight: 2,
+    async run(cluster, plays, host) {
+      // A cluster that has risen to the newest level keeps an older agent out.
+      const level = readOrEmpty(onHost(host, '/var/lib/constellation/level.json')).match(/\d+/)?.[0]
+      if (!cluster.rig.hasLevels || Number(level) === OWN_LEVEL) return false
+      return setVariable(cluster, plays, host, 'SIMULATED_LEVEL', String(OWN_LEVEL - 1))
+    },
+    end: (cluster, plays, host) => setVariable(cluster, plays, host, 'SIMULATED_LEVEL', ''),
   },
 } satisfies Record<string, HostOperation>
 
@@ -219,10 +233,16 @@ export async function allowTakeover(
   }
 }
 
-/** Restarts the agent of a host with this `node.meta`, such as `zone=attic,disk=ssd`. */
-export function setMeta(cluster: Cluster, plays: readonly Play[], host: Host, meta: string): Promise<void> {
-  const text = meta && `[Service]\nEnvironment=${JSON.stringify(`CONSTELLATION_NODE_META=${meta}`)}\n`
-  const write = `mkdir -p ${DROP_INS}; cat >${DROP_INS}/meta.conf; sync; systemctl daemon-reload`
+/** Restarts the agent of a host with a variable; an empty value takes that away. */
+export function setVariable(
+  cluster: Cluster,
+  plays: readonly Play[],
+  host: Host,
+  name: string,
+  value: string,
+): Promise<void> {
+  const text = value && `[Service]\nEnvironment=${JSON.stringify(`${name}=${value}`)}\n`
+  const write = `mkdir -p ${DROP_INS}; cat >${DROP_INS}/${name}.conf; sync; systemctl daemon-reload`
   return restartAgent(cluster, plays, host, () => host.must(write, text))
 }
 

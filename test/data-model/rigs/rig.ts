@@ -28,6 +28,8 @@ export type Host = Pick<
 /** Hosts that have booted, with Docker, `IMAGE_FILES` and the product's package, which is not set up yet. */
 export interface Rig {
   readonly hosts: readonly Host[]
+  /** Whether an agent takes its level from the variable `SIMULATED_LEVEL`. */
+  readonly hasLevels?: true
   /** Asks a port of a host over HTTP, from a machine beside the hosts. @throws HttpRequestError */
   get(host: Host, port: number, path: string, headers: Record<string, string>): Promise<HttpResponse>
   /** Sets the clock that the agent of a host has from its next start on ahead by so many days. */

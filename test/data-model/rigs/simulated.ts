@@ -32,6 +32,7 @@ const SERVER_BYTES = 2 ** 40
 /** Adds the hosts to a world. Only the process of the scene that makes it reaches their files. */
 export class SimulatedRig implements Rig {
   readonly hosts: readonly SimulatedHost[]
+  readonly hasLevels = true
 
   constructor(world: World, names: readonly string[]) {
     registryOf(world).push(IMAGE, TRAEFIK)

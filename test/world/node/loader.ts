@@ -10,8 +10,14 @@ const SUBSTITUTES: Readonly<Record<string, string>> = {
   'async-hook-domain': new URL('./domain.ts', import.meta.url).href,
   'classic-level': new URL('./level.ts', import.meta.url).href,
 }
-/** The bug of this run, if `bugs.test.ts` has started it. */
-const EDITS: Bug['edits'] = JSON.parse(process.env.TEST_EDITS ?? '[]')
+/** With the variable `SIMULATED_LEVEL`, an agent tells the others that it has that level. Its code stays that of this release. */
+const OLDER_LEVEL = {
+  file: 'agent/cluster/levels/table.ts',
+  from: 'OWN_LEVEL}/',
+  to: 'process.env.SIMULATED_LEVEL ?? OWN_LEVEL}/',
+}
+/** The others are the bug of this run, if `bugs.test.ts` has started it. */
+const EDITS: Bug['edits'] = [OLDER_LEVEL, ...JSON.parse(process.env.TEST_EDITS ?? '[]')]
 
 /** Stands for an object of which each process has its own, and makes that on first use. */
 function ofEachProcess<T extends object>(make: () => T): T {
