@@ -1,10 +1,11 @@
 /* The rule `claims`: `Done`, `running`, `all well` and `armed` are true. */
 
+import { existsSync } from 'node:fs'
 import { posix } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProjectDetail } from '../../agent/features/projects/api/answers.ts'
 import type { Project } from './model.ts'
-import { list, onHost, pathsBelow } from './observe.ts'
+import { list, onHost, PROJECTS_DIR, pathsBelow } from './observe.ts'
 import { runs, type Violation, violation } from './oracle.ts'
 import type { Play } from './play.ts'
 import type { Host } from './rigs/rig.ts'
@@ -15,14 +16,14 @@ const NOTICE_MS = 10_000
 const AGE_SLACK_MS = 2000
 /** After these commands, `Done` says that the project runs, or that it is stopped. */
 const SETTLING = /^(deploy|projects (start|stop|move|restore|rollback|takeover)) /
-const POOL = /\/var\/lib\/constellation-projects\/\.pools\/[^/"]+/
+const POOLS = `${PROJECTS_DIR}/.pools`
 
-type Group = Pick<ProjectDetail, 'summary' | 'standby' | 'data'>
+type Group = Pick<ProjectDetail, 'summary' | 'standby'>
 
 export class Claims {
   readonly #play: Play
-  /** By the folder of a pool, since when its live data have had each marker. */
-  readonly #since = new Map<string, Map<string, number>>()
+  /** By the folder of a pool, its holder, and since when its live data have had each marker. */
+  readonly #pools = new Map<string, { readonly holder: Host; readonly since: ReadonlyMap<string, number> }>()
 
   constructor(play: Play) {
     this.#play = play
@@ -54,6 +55,11 @@ export class Claims {
     return violations
   }
 
+  /** Notes the markers that the services have just written. */
+  noteMarkers(): void {
+    for (const [pool, { holder }] of this.#pools) this.#look(pool, holder)
+  }
+
   async #judgeDown(project: Project): Promise<Violation[]> {
     const { watch, cluster } = this.#play
     for (const endMs = Date.now() + NOTICE_MS; ; await sleep(2000)) {
@@ -69,17 +75,25 @@ export class Claims {
   }
 
   /** One snapshot of an armed standby must have all markers that the holder has had for longer than the copy is old. */
-  #judgeArmed({ summary, standby, data }: Group): Violation[] {
-    const [pool] = POOL.exec(JSON.stringify(data)) ?? []
+  #judgeArmed({ summary, standby }: Group): Violation[] {
     const [holder, spare] = [standby?.holder, standby?.node].map((name) =>
       this.#play.cluster.living.find((host) => host.name === name),
     )
-    if (pool === undefined || holder === undefined) return []
-    const before = this.#since.get(pool)
-    const since = new Map(
-      this.#markersIn(holder, `${pool}/btrfs/live`).map((file) => [file, before?.get(file) ?? Date.now()]),
-    )
-    this.#since.set(pool, since)
+    if (holder === undefined) return []
+    const pool = list(onHost(holder, POOLS))
+      .flatMap((name) => (name.startsWith(`${summary.name}.`) ? `${POOLS}/${name}` : []))
+      .find((folder) => existsSync(onHost(holder, `${folder}/btrfs/live/.`)))
+    if (pool === undefined)
+      return standby?.state === 'armed'
+        ? [
+            violation(
+              'claims',
+              'no-pool',
+              `${summary.name} is armed, and ${holder.name} has not mounted its pool`,
+            ),
+          ]
+        : []
+    const since = this.#look(pool, holder)
     if (standby?.state !== 'armed' || spare === undefined) return []
     const dueMs = Date.now() - (standby.ageMs ?? 0) - AGE_SLACK_MS
     const due = [...since].flatMap(([file, atMs]) => (atMs < dueMs ? file : []))
@@ -93,6 +107,15 @@ export class Claims {
       return []
     const text = `${summary.name} is armed with a copy of ${standby.ageMs} ms ago, and no snapshot on ${spare.name} has ${due.join(' ')}`
     return [violation('claims', 'armed', text)]
+  }
+
+  #look(pool: string, holder: Host): ReadonlyMap<string, number> {
+    const before = this.#pools.get(pool)?.since
+    const since = new Map(
+      this.#markersIn(holder, `${pool}/btrfs/live`).map((file) => [file, before?.get(file) ?? Date.now()]),
+    )
+    this.#pools.set(pool, { holder, since })
+    return since
   }
 
   #markersIn(host: Host, folder: string): string[] {

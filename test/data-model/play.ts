@@ -246,6 +246,7 @@ export class Play {
     for (const project of excused) project.mustRun = true
     this.#before = new Map([...this.model.stores.values()].map(({ id, possible }) => [id, possible]))
     await this.watch.write(look, writers)
+    this.#claims.noteMarkers()
     await checkLibraries(this)
     await checkSealed(this)
     checkServers(this)

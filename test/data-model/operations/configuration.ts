@@ -3,6 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { readOrEmpty } from '../../../runtime/read.ts'
 import { folderOf } from '../compose.ts'
+import { homeOf } from '../meddling.ts'
 import type { Project } from '../model.ts'
 import { type ProjectOperation, when } from '../operation.ts'
 import { violation } from '../oracle.ts'
@@ -47,7 +48,11 @@ async function edit(play: Play, project: Project, how: string): Promise<void> {
     return deploy(play, project, flags)
   }
   const [base, mine] = [project.deployed?.setting ?? 'first', `${how}-${play.outcomes.length}`]
-  if (!(await deployWith(base, '--overwrite ./conf')).isDone) return
+  const isPlain = (await homeOf(play, project)) !== undefined
+  const first = await deployWith(base, '--overwrite ./conf')
+  if (isPlain && first.text.includes('--adopt'))
+    play.report(violation('edits', 'refused', `a checkout is taken for other data: ${first.text.trim()}`))
+  if (!first.isDone) return
   await expectLive(play, project, base)
   using _ = hook(play, project, play.cluster.names, `grep -qs broken ${FILE} && exit 1 || :`)
   const hasConflict = how === 'keep-live' || how === 'overwrite'

@@ -33,7 +33,10 @@ const FORMS: readonly (readonly [RegExp, Form])[] = [
   [
     /^inspect -f (.+) (\S+)$/,
     async (docker, [template = '', id = '']) => {
-      const all: unknown = await docker.getContainer(id).inspect()
+      const all: unknown = await docker
+        .getContainer(id)
+        .inspect()
+        .catch(() => Promise.reject(new Error(`No such object: ${id}`)))
       return template.replaceAll(/{{\.([\w.]+)}}/g, (_, path: string) =>
         String(path.split('.').reduce((part, name) => Object(part)[name], all)),
       )

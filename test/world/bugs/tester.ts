@@ -1,0 +1,42 @@
+import type { Bug } from './bug.ts'
+
+const FILE = 'scenes/tester/sequences.test.ts'
+
+export const BUGS: readonly Bug[] = [
+  {
+    sentence: 'a checkout on a former host is taken for a moved folder',
+    edits: [
+      {
+        file: 'providers/projects/data/identity/moved.ts',
+        from: 'if (!record.homes.some((home) => home.node === node)) return {}',
+        to: '',
+      },
+    ],
+    scene: [FILE, 'found/checkout-after-move'],
+    says: /rule edits \(refused\)/,
+  },
+  {
+    sentence: "a standby's copy is said to be newer than it is",
+    edits: [
+      {
+        file: 'agent/features/projects/api/standby-detail.ts',
+        from: 'ageMs: copy?.ageMs ?? null',
+        to: 'ageMs: 0',
+      },
+    ],
+    scene: [FILE, 'armed'],
+    says: /rule claims \(armed\)/,
+  },
+  {
+    sentence: 'a copied folder may write to the data of the original',
+    edits: [
+      {
+        file: 'providers/projects/data/identity/copied.ts',
+        from: 'facts.isAccepted ? undefined : others.find(isCopyOf)',
+        to: 'undefined',
+      },
+    ],
+    scene: [FILE, 'meddling/copied-folder'],
+    says: /rule 2 \(copy-writes\)/,
+  },
+]
