@@ -1,0 +1,53 @@
+import t from 'tap'
+import { safety } from '../../../safety.ts'
+import { app, Project } from '../../project.ts'
+import { DISK, plugDisk, withLedger } from './ledger.ts'
+
+/** Two services with data, a job, and a front end. They have no network, because the world has none across hosts. */
+function fileOf(release: string) {
+  const service = (mark: string, more: object) => app(mark, { network_mode: 'none', ...more })
+  const services = {
+    db: service('', { volumes: ['db:/data', 'jobs:/jobs'] }),
+    store: service('', { volumes: ['files:/data'] }),
+    migrate: service(release, { command: ['app', 'write', '/jobs/run', release], volumes: ['jobs:/jobs'] }),
+    web: service(release, { depends_on: { migrate: { condition: 'service_completed_successfully' } } }),
+  }
+  return { services, volumes: { db: {}, files: {}, jobs: {} } }
+}
+
+t.test('a split project is restored in place and after its removal, and is verified', async (t) => {
+  await withLedger(2, async (ledger, servers) => {
+    const exec = (service: string, words: string) =>
+      ledger.server.must(`projects exec ledger ${service} -- app ${words}`)
+    const inBoth = (words: string) => Promise.all(['db', 'store'].map((service) => exec(service, words)))
+    const release = async (word: string): Promise<void> => {
+      await ledger.deploy(fileOf(word), '--on db=n1 --on store=n2 --copies web=2')
+      await inBoth(`write /data/note ${word}`)
+    }
+    await release('saved')
+    await exec('db', 'write /jobs/run once')
+    plugDisk(servers[0])
+    const first = await ledger.protect(`n1:${DISK}`)
+    if (!t.match(first, 'Done: backup of ledger--store', 'each group with data is saved')) return
+    await release('later')
+    const restores = async (): Promise<void> => {
+      await ledger.must('restore')
+      t.strictSame(
+        await inBoth('read /data/note'),
+        ['saved', 'saved'],
+        safety('all groups have the data of the backup'),
+      )
+      t.match(
+        new Project(servers, 'ledger--web').instance('web').container.config.Env?.join(),
+        'MARK=saved',
+        'and its version',
+      )
+      t.equal(await exec('db', 'read /jobs/run'), 'once', 'the job does not run again')
+    }
+    await restores()
+    await ledger.server.must('projects remove ledger --volumes --yes')
+    await restores()
+    t.match(await ledger.must('backup', '--verify'), ', and got healthy')
+    await ledger.leavesNothing()
+  })
+})
