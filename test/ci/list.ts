@@ -26,8 +26,7 @@ export interface Entry {
 }
 
 /** These need only the Debian package of this machine's architecture. */
-export const DEBIAN_TRIALS =
-  'test/packages/{cluster,debian,files,forgotten-backups,generations,kernel,reboot,setup,socket}.trial.ts'
+export const DEBIAN_TRIALS = 'test/packages/{cluster,debian,files,kernel,reboot,setup,socket}.trial.ts'
 /** The long tests that need no real program, and no real time. */
 const SIMULATED = [
   'test/{sim,swim-sim}/**',

@@ -164,13 +164,6 @@ export class Lab {
     await this.whole()
   }
 
-  /** Ends all hosts, and boots them with new disks. The contender is not installed then. */
-  async wipe(): Promise<void> {
-    await Promise.all(this.hosts.map((host) => host.wipe()))
-    await Promise.all(this.hosts.map((host) => host.boot()))
-    await this.firewalled.must(ENABLE_FIREWALL)
-  }
-
   /** Makes one of these hosts the leader of Raft, unless one is. */
   async leadFrom(...hosts: [Host, ...Host[]]): Promise<void> {
     const { contender } = this

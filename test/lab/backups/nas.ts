@@ -13,7 +13,7 @@ export interface LabTarget {
 
 const ADDRESS = '10.0.0.60'
 export const S3: LabTarget = { address: `s3:http://${ADDRESS}:8333/backups/home`, secret: 's3_keys' }
-export const SFTP_FOLDER = '/srv/sftp'
+const SFTP_FOLDER = '/srv/sftp'
 export const SFTP: LabTarget = { address: `sftp:store@${ADDRESS}:${SFTP_FOLDER}`, secret: 'sftp_key' }
 const KEYS = { accessKey: 'LABACCESSKEY', secretKey: 'lab/secret+key' }
 export const S3_VARIABLES = [`AWS_ACCESS_KEY_ID=${KEYS.accessKey}`, `AWS_SECRET_ACCESS_KEY=${KEYS.secretKey}`]

@@ -8,7 +8,8 @@ import { until } from '../../until.ts'
 import { idle, openSite, PATIENT } from './site.ts'
 
 const FILL = `cd /data; mkdir -p docs/deep; echo one >docs/a; echo two >docs/deep/b; ln docs/a docs/hard; ln -s /etc docs/out
-echo odd >"docs/$(printf 'caf\\351')"; echo secret >/outside; ln -s /outside secret; chown -R 70:71 docs; chmod 640 docs/a; echo other >/data/other/c`
+echo odd >"docs/$(printf 'caf\\351')"; echo secret >/outside; ln -s /outside secret; chown -R 70:71 docs; chmod 640 docs/a; echo other >/data/other/c
+ln -s "$(printf 'caf\\351')" other/odd`
 
 t.setTimeout(1_200_000)
 const site = await openSite(t)
@@ -86,7 +87,12 @@ t.test('no link is followed, and a copy that fails changes nothing', { timeout: 
 })
 
 t.test('a file comes back from a backup by one command', { timeout: 400_000 }, async (t) => {
-  backup = /Done: .* backup (\w+) has/.exec((await site.protect('docs', '--verify-every', 'never')).out)?.[1]
+  const { out } = await site.protect('docs', '--verify-every', 'never')
+  backup = /Done: .* backup (\w+) has/.exec(out)?.[1]
+  t.equal(
+    /links such as "volumes\/other\/odd"/.test(out),
+    /^restic 0\.1[0-5]\./.test(await sh('restic version')),
+  )
   const atMs = Date.now()
   await web('echo spoilt >/data/docs/a; rm -r /data/docs/deep; echo later >/data/docs/later')
   t.match(await names('/data/docs', ` --backup ${backup}`), ['a', /^caf/, 'deep', 'hard', 'new', 'out'])

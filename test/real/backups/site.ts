@@ -64,7 +64,6 @@ export async function openSite(t, { hasPools = false } = {}) {
   file('password', PASSWORD)
   return {
     ...{ cluster, engines, env, file, cli, run, sh },
-    repositoryOf: (name) => join(dataDir('n2'), '.backups', name),
     /** Deploys a Compose file, given as an object, on n1. */
     deploy: (name, compose, ...flags) =>
       run(`deploy ${dirname(file(`${name}/compose.yaml`, JSON.stringify(compose)))}`, ...flags),
@@ -73,13 +72,6 @@ export async function openSite(t, { hasPools = false } = {}) {
       cli(`projects backup ${name} --to n2 --password-file ${file('password')}`, ...flags),
     inside: async (name, service, script) =>
       (await run(`projects exec ${name} ${service} -- sh -ec`, script)).trim(),
-    status: async (name) => (await n3.json(`/api/v1/projects/${name}/backups/policy`)).tasks,
-    /** Waits until `constellation status` says something. */
-    reported: (pattern) =>
-      until(async () => pattern.exec((await cli('status')).text)?.[0], {
-        ...PATIENT,
-        why: `status shows ${pattern}`,
-      }),
   }
 }
 

@@ -1,4 +1,4 @@
-/* What a host does about damaged packs, missing disks and excluded files. `TEST_RESTIC` names another restic to try. */
+/* What a host does about damaged packs on SFTP and S3, and about excluded files. `TEST_RESTIC` names another restic to try. */
 
 import { hash } from 'node:crypto'
 import { userInfo } from 'node:os'
@@ -29,24 +29,18 @@ const SPOIL = 'chmod u+w "$1"; dd if=/dev/zero of="$1" bs=1000 seek=5 count=10 c
 const largestIn = (folder: string): Promise<string> => site.sh('ls -S "$1"/shop/data/*/* | head -n 1', folder)
 
 /** @param spoil damages the pack that has the file */
-async function isRepaired(t: Test, access: RepositoryAccess, spoil: () => Promise<unknown>, packs = 1) {
+async function isRepaired(t: Test, access: RepositoryAccess, spoil: () => Promise<unknown>) {
   const repository = restic.open(access)
   const save = () => repository.save(orderOf([site.part('source')]), signal)
   const read = (id: string) => buffer(repository.read(id, 'folders/data/file', signal))
   await repository.create(signal)
-  const first = await save()
+  await save()
   await spoil()
-  t.equal(await repository.repair(signal), packs)
+  t.equal(await repository.repair(signal), 1)
   const { id, addedBytes } = await save()
   t.ok(addedBytes > 100_000, 'the file is uploaded again')
   t.equal(hash('sha256', await read(id)), sum, safety('the next backup is whole'))
-  if (packs === 0)
-    t.equal(hash('sha256', await read(first.id)), sum, 'and so is an earlier one with the same file')
 }
-
-await t.test('a damaged pack on a peer', SLOW, (t) =>
-  isRepaired(t, accessTo('n2'), async () => site.sh(SPOIL, await largestIn('n2/.backups'))),
-)
 
 await t.test('a damaged pack over SFTP', SLOW, async (t) => {
   const sshd = await serveGitOverSsh(site.folder, join(site.folder, 'keys'))
@@ -74,19 +68,6 @@ await t.test('a damaged pack in a bucket', { ...SLOW, skip: s3Unavailable() }, a
     await curl('-T', 'pack', `${server.endpoint}/bucket/${key}`)
   })
 })
-
-await t.test(
-  'an empty folder is bare until a disk is mounted, and a missing pack is replaced',
-  SLOW,
-  async (t) => {
-    const isBare = async (path: string) => (await restic.open(accessTo(path)).probe(signal)).isBare
-    await site.sh('mkdir -p /run/point')
-    t.equal(await isBare('/run/point'), true)
-    const disk = await site.addDisk('disk', 'size=64m')
-    t.equal(await isBare(disk), undefined)
-    await isRepaired(t, accessTo(disk), async () => site.sh('rm "$1"', await largestIn(disk)), 0)
-  },
-)
 
 await t.test('a restore into a pool keeps the files that its backup has excluded', SLOW, async (t) => {
   const pools = new HostPools(
