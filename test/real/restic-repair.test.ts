@@ -2,7 +2,7 @@
 
 import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
 
-const reason = unavailable(['dockerd', 'containerd', 'runc', 'restic', 'btrfs', 'rsync', 'sshd'])
+const reason = unavailable(['dockerd', 'containerd', 'runc', 'restic', 'sshd'])
 if (reason !== null) {
   const { default: t } = await import('tap')
   t.test('a damaged repository is repaired', { skip: reason }, () => {})

@@ -1,20 +1,15 @@
-/* What a host does about damaged packs on SFTP and S3, and about excluded files. `TEST_RESTIC` names another restic to try. */
+/* What a host does about damaged packs on SFTP and S3. `TEST_RESTIC` names another restic to try. */
 
 import { hash } from 'node:crypto'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
-import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
-import { HostPools } from '../../../providers/pools/host-pools.ts'
-import { offerStaged, stageInPool } from '../../../providers/projects/backups/restore/into-pool.ts'
 import type { RepositoryAccess } from '../../../providers/restic/repository.ts'
-import { memoryLog } from '../../discovery/health/fixtures.ts'
-import { shapeOf, versionOf } from '../../providers/projects/data/records.ts'
 import { safety } from '../../safety.ts'
 import { serveGitOverSsh } from '../files/git-server.ts'
 import { S3Server, s3Unavailable } from '../files/s3-server.ts'
-import { livePool, SOURCES, signal } from '../pools/site.ts'
+import { signal } from '../pools/site.ts'
 import { accessTo, orderOf, ResticSite } from './site.ts'
 
 const SLOW = { timeout: 240_000 }
@@ -67,42 +62,4 @@ await t.test('a damaged pack in a bucket', { ...SLOW, skip: s3Unavailable() }, a
     await site.sh(SPOIL, 'pack')
     await curl('-T', 'pack', `${server.endpoint}/bucket/${key}`)
   })
-})
-
-await t.test('a restore into a pool keeps the files that its backup has excluded', SLOW, async (t) => {
-  const pools = new HostPools(
-    {
-      node: 'p',
-      dataDir: () => join(site.folder, 'p'),
-      stateDir: join(site.folder, 'state/p'),
-      sources: SOURCES,
-    },
-    { engine: new DockerEngine({ address: { kind: 'unix', path: site.real.socket } }), log: memoryLog().log },
-  )
-  t.teardown(() => pools.stop())
-  const files = await livePool(pools, 'shop.1')
-  const items = [{ key: 'volume:db', path: 'volumes/db', isFile: false, isExcluded: false }]
-  await files.writeText('live/items.json', JSON.stringify({ 'volume:db': 'volumes/db' }), signal)
-  await site.sh(
-    `mkdir saved; echo saved >saved/rows; cd "$1"; mkdir -p live/volumes/db/video; cd live/volumes/db
-    echo later | tee rows added >video/film; chown -R 7:8 video`,
-    files.path,
-  )
-  // The snapshots and the bookkeeping of a project's pool play no part in this.
-  const pool = {
-    ...{ files, name: 'shop.1', exists: true, live: [1], host: { pools } },
-    ...{ alone: (_signal, work) => work(), requireNoWriter() {}, bestCopy() {} },
-    ...{ preserve: () => 'replaced', present: () => 'restored' },
-  }
-  const versions = [versionOf(await shapeOf({ db: ['db:/data'] }))]
-  const project = { name: 'shop', current: 1, versions, homes: [], standby: { epochs: [{ number: 1 }] } }
-  const move = { from: 'p', to: 'p', backup: { version: 1 } }
-  const attempt = { keeper: { pool }, project, move, tell() {}, signal }
-  await stageInPool(attempt, items, { 'volume:db': { path: join(site.folder, 'saved') } }, ['db/video'])
-  await offerStaged(attempt, '', restic)
-  t.equal(
-    await site.sh('cd "$1"/live-0/volumes/db; ls; cat rows video/film; stat -c %u:%g video/film', files.path),
-    'rows\nvideo\nsaved\nlater\n7:8',
-    safety('only the excluded files are of the present'),
-  )
 })

@@ -116,4 +116,10 @@ export const BUGS: readonly Bug[] = [
     scene: [FILE, 'a host that has started on older data'],
     says: /the older data do not become the newest backup/,
   },
+  {
+    sentence: 'a restore into a pool drops the files that its backup has excluded',
+    edits: [{ file: `${BACKUPS}/restore/into-pool.ts`, from: 'if (patterns !== null)', to: 'if (false)' }],
+    scene: [FILE, 'a backup from the standby'],
+    says: /only the excluded files are of the present/,
+  },
 ]

@@ -11,12 +11,19 @@ t.test('a backup from the standby stops nothing, and a snapshot undoes its resto
     await ledger.open(n2, { notes: NOTES, flags: '--standby --takeover manual' })
     plugDisk(n1)
     await ledger.undisturbedBy(async () => {
-      await ledger.protect(`n1:${DISK}`)
+      await ledger.protect(`n1:${DISK}`, '--every never --verify-every never --exclude db/video')
       t.match(await ledger.must('backup', '--verify'), ', and got healthy')
     })
     await ledger.note('replaced')
+    const added = ['/volume/other', '/volume/video/film']
+    for (const path of added) await ledger.store('db', path, 'later')
     await ledger.must('restore')
     t.equal(await ledger.word(), 'saved', safety('the data are restored'))
+    t.strictSame(
+      await Promise.all(added.map((path) => ledger.load('db', path))),
+      [null, 'later'],
+      safety('only the excluded files are of the present'),
+    )
     const { snapshots } = await n1.api<PoolSnapshotList>('projects/ledger/snapshots')
     await ledger.must('restore', `--snapshot ${snapshots.find(({ kind }) => kind === 'replaced')?.id}`)
     t.equal(await ledger.word(), 'replaced', safety('the replaced data come back'))

@@ -4,14 +4,30 @@ import { randomBytes } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'
 import t from 'tap'
 import { safety } from '../../../safety.ts'
+import type { Program } from '../../kernel/process.ts'
+import { APPLICATION } from '../../programs/application.ts'
 import { dockerOf } from '../../programs/docker/docker.ts'
 import { registryOf } from '../../programs/docker/registry.ts'
+import { BASIC_PROGRAMS } from '../../programs/tools/basic.ts'
+import { BUSYBOX } from '../../programs/tools/busybox.ts'
 import { app } from '../../project.ts'
 import { DISK, ledgerFile, plugDisk, withLedger } from './ledger.ts'
-import { checkedBy, WITH_SHELL } from './scripts.ts'
 import { PASSWORD, pathsBelow, StoredBackups } from './stored.ts'
 
 const TWO_VOLUMES = { volumes: ['db:/volume', 'uploads:/uploads'] }
+
+/** The world's shell knows no loops, so this stands for the product's wrapper of a dump, which runs `$1` and then prints `$2`. */
+const sh: Program = (args, process) => {
+  const [, code = '', , script, marker] = args
+  const unwrapped = code.startsWith('for shell in') ? ['-c', `sh -c '${script}' && printf ${marker}`] : args
+  return (BASIC_PROGRAMS.sh as Program)(unwrapped, process)
+}
+const WITH_SHELL = { base: { ...BUSYBOX, base: APPLICATION }, programs: { '/bin/sh': sh } }
+
+/** The fields of a service with the image `shell:1` that is healthy while a script succeeds. */
+function checkedBy(script: string): object {
+  return { image: 'shell:1', healthcheck: { test: script, interval: '2s', retries: 2 } }
+}
 
 t.test('the first backup is verified, and so is the first with another mount', async (t) => {
   await withLedger(1, async (ledger, [n1]) => {
@@ -61,7 +77,7 @@ t.test('an application that needs its host is partly verified, and a bad dump fa
       )
     t.match(
       await ledger.undisturbedBy(() =>
-        dumps('echo hunter2', 'cat > /volume/rows', `--to ${DISK} --password-file -`),
+        dumps('echo hunter2', 'cat >/volume/rows', `--to ${DISK} --password-file -`),
       ),
       /its data are whole, but it did not get healthy in isolation: "db"/,
     )
@@ -74,14 +90,14 @@ t.test('an application that needs its host is partly verified, and a bad dump fa
     await dumps('true', 'true')
     t.match(await ledger.run('backup'), { code: 1, err: /has printed nothing/ }, 'an empty dump fails')
     await ledger.reported(/the backup of the project "ledger" has failed/)
-    await dumps('echo rows', 'cat > /volume/rows && echo >&2 unindexed && false')
+    await dumps('echo rows', 'cat >/volume/rows; echo unindexed >&2; exit 3')
     t.match(await ledger.run('backup'), {
       code: 1,
-      err: /Failed: verification.*exit code 1: unindexed.*--ignore-load-errors/,
+      err: /Failed: verification.*exit code 3: unindexed.*--ignore-load-errors/,
     })
     t.match(await n1.must('projects ledger'), /backup: not verified .*the verification has failed/)
     t.match(await ledger.run('restore'), { code: 1 })
-    t.match(await ledger.must('restore', '--ignore-load-errors'), /has ended with exit code 1: \[unindexed\]/)
+    t.match(await ledger.must('restore', '--ignore-load-errors'), /has ended with exit code 3: \[unindexed\]/)
     t.equal(await ledger.load('db', '/volume/rows'), 'rows\n')
     await ledger.must('backup', '--verify-every never')
     t.equal((await ledger.task()).standing?.state, undefined)
