@@ -39,7 +39,6 @@ const TOGETHER_MAX = 48
 /** A large young generation saves garbage collections. Stack traces need no source maps, because Node only blanks out the types. */
 const NODE_FLAGS = ['--min-semi-space-size=32']
 /** The simulated world replaces modules of Node, which must happen before anything else loads. */
-const IS_WORLD = /^test\/world\//
 const WORLD_FLAGS = ['--import', join(import.meta.dirname, 'world/install.ts')]
 const TOGETHER = join(import.meta.dirname, 'together.ts')
 
@@ -133,20 +132,22 @@ function isReal([file = '']: readonly string[]): boolean {
   return IS_REAL.test(file)
 }
 
-/** The files of each process: first those that need their own, then neighbours below one of the folders `test/x`. */
+function needsWorld(file: string): boolean {
+  return file.startsWith('test/world/') || /\/world\/tap\.ts'$/m.test(readFileSync(file, 'utf8'))
+}
+
+/** The files of each process: first those that need their own, then those that need the world, then neighbours below a folder `test/x`. */
 function grouped(files: readonly string[]): readonly (readonly string[])[] {
   const alone = files.filter(
     (file) => IS_REAL.test(file) || isLong(file) || SETS_UP_ROOT.test(readFileSync(file, 'utf8')),
   )
-  const groups: string[][] = []
-  let folder = ''
-  for (const file of files.filter((each) => !alone.includes(each))) {
-    const here = file.split('/').slice(0, -1).slice(0, 2).join('/')
-    const last = groups.at(-1)
-    if (last === undefined || here !== folder || last.length >= TOGETHER_MAX) groups.push([file])
-    else last.push(file)
-    folder = here
-  }
+  const folders = Map.groupBy(
+    files.filter((file) => !alone.includes(file)),
+    (file) => (needsWorld(file) ? 'test/world' : file.split('/').slice(0, -1).slice(0, 2).join('/')),
+  )
+  const groups = [...folders.values()].flatMap((rest) =>
+    Array.from({ length: Math.ceil(rest.length / TOGETHER_MAX) }, () => rest.splice(0, TOGETHER_MAX)),
+  )
   return [...alone.map((file) => [file]), ...groups]
 }
 
@@ -159,7 +160,7 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
     TAP_TIMEOUT: String(timeoutS * files.length),
     TEST_FILES: files.join('\n'),
   }
-  const flags = [...NODE_FLAGS, ...(IS_WORLD.test(files[0] ?? '') ? WORLD_FLAGS : [])]
+  const flags = [...NODE_FLAGS, ...(needsWorld(files[0] ?? '') ? WORLD_FLAGS : [])]
   // The argument is for tap alone: it names the temporary folders of the tests after the command line.
   const child = spawn(process.execPath, [...flags, TOGETHER, files[0] ?? ''], {
     env: { ...process.env, ...env },

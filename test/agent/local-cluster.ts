@@ -11,6 +11,7 @@ import { FEATURES } from '../../agent/features/all.ts'
 import { createLogger } from '../../agent/telemetry/log.ts'
 import { LogFeed } from '../../agent/telemetry/log-feed.ts'
 import { generateClusterKey } from '../../discovery/mesh/handshake/cluster-key.ts'
+import { type HttpResponse, httpRequest } from '../../runtime/http-request.ts'
 import { reservePorts } from '../real/ports.ts'
 import { until } from '../until.ts'
 import { runInProcess } from './cli/run.ts'
@@ -64,11 +65,14 @@ export class LocalNode {
     return runInProcess(args, { env: this.env, features: this.#features })
   }
 
+  ask(path: string, options: Partial<Parameters<typeof httpRequest>[1]> = {}): Promise<HttpResponse> {
+    return httpRequest(`http://${this.address}${path}`, { timeoutMs: 30_000, bytesMax: 1 << 26, ...options })
+  }
+
   /** @throws Error unless the answer is 200 */
   async put(path: string, body: unknown = {}): Promise<void> {
-    const answer = await fetch(`http://${this.address}${path}`, { method: 'PUT', body: JSON.stringify(body) })
-    const text = await answer.text()
-    if (!answer.ok) throw new Error(`${path}: ${text}`)
+    const answer = await this.ask(path, { method: 'PUT', body: JSON.stringify(body) })
+    if (answer.status !== 200) throw new Error(`${path}: ${answer.text}`)
   }
 }
 
@@ -112,7 +116,7 @@ export async function localCluster<Name extends string>(
     nodes.push(node)
     await node.start()
   }
-  for (const node of nodes) await until(async () => (await fetch(`http://${node.address}/readyz`)).ok)
+  for (const node of nodes) await until(async () => (await node.ask('/readyz')).status === 200)
   const byName = Object.fromEntries(nodes.map((node) => [node.config.node.name, node]))
   return { ...(byName as Record<Name, LocalNode>), folder }
 }

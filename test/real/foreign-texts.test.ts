@@ -3,7 +3,6 @@
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { EngineServer } from '../providers/docker/engine/engine-server.ts'
 import { inspection } from '../providers/docker/fixtures.ts'
 import type { AgentProcess } from './agent-process.ts'
 import { clusterTest } from './cluster.ts'
@@ -44,12 +43,17 @@ clusterTest('texts that others wrote lead nowhere else', { nodes: 0 }, async (t,
   const port = await cluster.freePort()
   const asked = await serve(t, '127.0.0.1', port)
   const askedElsewhere = await serve(t, OTHER, port)
-  const engine = new EngineServer('docker 29')
+  const inspections = new Map<string, object>()
   const socket = join(cluster.folder, 'engine.sock')
-  await engine.listen(socket)
-  t.teardown(() => engine.close())
+  const engine = createServer(({ url = '' }, response) => {
+    const name = /containers\/(\w+)/.exec(url)?.[1] ?? ''
+    const list = [...inspections.keys()].map((Id) => ({ Id }))
+    if (url.includes('/events')) response.flushHeaders()
+    else response.end(JSON.stringify(name === '' ? { ApiVersion: '1.44' } : (inspections.get(name) ?? list)))
+  }).listen(socket)
+  t.teardown(() => engine.close().closeAllConnections())
   const run = (name: string, labels: Readonly<Record<string, string>>) =>
-    engine.containers.set(
+    inspections.set(
       name,
       inspection({
         id: name,

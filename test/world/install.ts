@@ -1,4 +1,4 @@
-/* The seam. It must be loaded with `--import`, before the product, and `test/run.ts` does that for the files of this folder. */
+/* The seam. It must be loaded with `--import`, before the product, and `test/run.ts` does that for the files of this folder and those that import its `tap.ts`. */
 
 import { syncBuiltinESMExports } from 'node:module'
 import { replacePrograms } from './node/child-process.ts'

@@ -1,5 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises'
-import t, { type Test } from 'tap'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { CatalogError } from '../../../discovery/catalog/errors.ts'
 import type { ServiceInstance } from '../../../discovery/catalog/types.ts'
 import { maintenanceCheck } from '../../../discovery/health/maintenance.ts'
@@ -12,15 +11,25 @@ import {
   probeId,
 } from '../../../providers/docker/catalog/checks.ts'
 import { forgetContainers } from '../../../providers/docker/catalog/forget.ts'
-import { readContainer } from '../../../providers/docker/engine/container.ts'
-import { DockerError } from '../../../providers/docker/errors.ts'
+import { DockerEngine } from '../../../providers/docker/engine/docker-engine.ts'
 import { dockerReport } from '../../../providers/docker/report.ts'
 import { DockerSource } from '../../../providers/docker/source.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { FakeLocal, memoryLog, service } from '../../discovery/health/fixtures.ts'
-import { FakeTimers } from '../../fake-timers.ts'
-import { FakeEngine, inspection } from './fixtures.ts'
+import { until } from '../../until.ts'
+import { CHECKED, LocalEngine } from '../../world/local-engine.ts'
+import { SOCKET } from '../../world/programs/docker/daemon.ts'
+import { t } from '../../world/tap.ts'
 
-const PORTS = { '80/tcp': ['0.0.0.0:8080'] }
+/** A little longer than the watcher waits after an event. */
+const QUIET_MS = 310
+const ENABLED = { 'constellation.enable': 'true' }
+
+/** The definition of a container with these further labels, whose port 80 is published. */
+function published(labels = {}, port = 8080) {
+  const HostConfig = { PortBindings: { '80/tcp': [{ HostPort: String(port) }] } }
+  return { Labels: { ...ENABLED, ...labels }, ExposedPorts: { '80/tcp': {} }, HostConfig }
+}
 
 class FakeHealth {
   readonly running = new Map<string, CheckDefinition>()
@@ -46,12 +55,7 @@ class FakeHealth {
   }
 }
 
-async function settle(): Promise<void> {
-  for (let i = 0; i < 20; i++) await turn()
-}
-
-async function source(t: Test, engine = new FakeEngine(), local = new FakeLocal(), shares = new Map()) {
-  const timers = new FakeTimers()
+async function source({ engine }: Pick<LocalEngine, 'engine'>, local = new FakeLocal(), shares = new Map()) {
   const { log, lines } = memoryLog()
   const health = new FakeHealth(local)
   const made = new DockerSource(
@@ -64,22 +68,14 @@ async function source(t: Test, engine = new FakeEngine(), local = new FakeLocal(
       address: null,
       shareOf: (id) => shares.get(id),
     },
-    { engine, local, health, timers, random: () => 0.5, log },
+    { engine, local, health, timers: systemClock, random: () => 0.5, log },
   )
-  t.teardown(() => made.stop())
-  // This resolves without a move of the clock, because it waits only for the first scan.
   await made.start()
   return {
-    engine,
     local,
     health,
     lines,
     source: made,
-    timers,
-    async pass(ms: number) {
-      timers.advance(ms)
-      await settle()
-    },
     ids: () => [...local.services.keys()].sort(),
     check: (id: string) => {
       const { status, output } = local.checks.get(id) ?? {}
@@ -88,20 +84,32 @@ async function source(t: Test, engine = new FakeEngine(), local = new FakeLocal(
   }
 }
 
+/** Starts an engine and its source. `run` and `ask` return when the source has followed. */
+async function following(local = new FakeLocal()) {
+  const host = await LocalEngine.start()
+  return {
+    host,
+    ...(await source(host, local)),
+    run: async (name: string, definition: object = published()) =>
+      sleep(QUIET_MS, await host.run(name, definition)),
+    ask: async (request: string) => sleep(QUIET_MS, await host.docker.ask(request)),
+  }
+}
+
 t.test('containers are instances before start resolves', async (t) => {
-  const engine = new FakeEngine()
-  engine.put({ id: 'a', ports: PORTS }, null)
-  engine.put({ id: 'b', name: 'db', labels: {} }, null)
-  const { local, ids, check, source: made, timers } = await source(t, engine)
+  const host = await LocalEngine.start()
+  const { id } = await host.run('web', published())
+  await host.run('db')
+  const { local, ids, check, source: made } = await source(host)
   t.same(ids(), ['web@n1'])
-  t.match(local.services.get('web@n1'), { address: '127.0.0.1', port: 8080, source: { id: 'a' } })
+  t.match(local.services.get('web@n1'), { address: '127.0.0.1', port: 8080, source: { id } })
   t.equal(check('docker:web@n1'), 'passing: running; it has no HEALTHCHECK')
-  const report = dockerReport(made, { kind: 'unix', path: '/x.sock' }, timers.now(), () => ({
+  const report = dockerReport(made, { kind: 'unix', path: '/x.sock' }, systemClock.now(), () => ({
     holder: null,
     note: null,
   }))
   t.match(report, {
-    engine: { address: '/x.sock', connected: true, product: 'docker', apiVersion: '1.44', error: null },
+    engine: { address: '/x.sock', connected: true, product: 'docker', apiVersion: '1.41', error: null },
     containers: [
       { name: 'db', service: null, instance: null, status: null, reason: /does not say/ },
       {
@@ -117,104 +125,97 @@ t.test('containers are instances before start resolves', async (t) => {
 })
 
 t.test('the checks of a container get its mask, and show nothing until it is known', async (t) => {
-  const { engine, pass, check, source: made } = await source(t)
-  const labels = { 'constellation.enable': 'true', 'com.docker.compose.project': 'shop' }
-  const parts = inspection({
-    id: 'abc',
-    ports: PORTS,
-    labels,
-    health: 'unhealthy',
-    healthOutput: 'no hunter2',
-  })
+  const host = await LocalEngine.start()
+  let secrets: string[] | null = null
+  const engine = new DockerEngine({ address: { kind: 'unix', path: SOCKET }, secretsOf: () => secrets })
+  const { check, source: made } = await source({ engine })
   const said = (definition: object) => made.maskFor(definition as CheckDefinition)?.('no hunter2')
   const http = { kind: { type: 'http' }, serviceId: 'web@n1' }
-  engine.containers.set(
-    'abc',
-    readContainer(parts, () => null),
-  )
-  engine.tell('abc', 'start')
-  await pass(300)
+  host.check = { code: 1, out: 'no hunter2' }
+  const labels = { 'com.docker.compose.project': 'shop' }
+  const { id } = await host.run('web', { ...published(labels), ...CHECKED, Env: ['PASSWORD=hunter2'] })
+  await host.next('health_status: unhealthy')
   t.match([check('docker:web@n1'), said(http)], [/^critical: unhealthy: \(hidden/, /^\(hidden/])
-  engine.containers.set('abc', readContainer(parts))
+  secrets = []
   made.remask('shop')
-  await pass(0)
+  await sleep(10)
   t.same([check('docker:web@n1'), said(http)], ['critical: unhealthy: no ***', 'no ***'])
-  for (const container of ['web', 'ab'])
+  for (const container of ['web', id.slice(0, 2)])
     t.equal(said({ kind: { type: 'docker', container }, serviceId: '' }), 'no ***')
   t.equal(said({ ...http, serviceId: 'other' }), undefined, 'a service that is no container')
 })
 
 t.test('what has ended is not passing again because of news of another container', async (t) => {
-  const { engine, pass, check } = await source(t)
-  engine.put({ id: 'a', name: 'a', ports: PORTS })
-  engine.put({ id: 'b', name: 'b', ports: PORTS })
-  await pass(300)
-  engine.tell('a', 'kill', '15')
-  engine.put({ id: 'a', name: 'a', status: 'exited', exitCode: 143 }, 'die')
-  engine.tell('b', 'kill', '15')
+  const { host, run, ask, check } = await following()
+  await run('a')
+  await run('b', published({}, 8081))
+  await ask('POST /containers/a/kill?signal=TERM')
+  const mend = host.docker.before(/json$/, () => sleep(1000))
+  await host.end('a', 143)
+  await ask('POST /containers/b/kill?signal=TERM')
   t.equal(check('docker:a@n1'), 'critical: it is asked to end')
-  await pass(300)
+  mend()
+  await sleep(1000)
   t.match(check('docker:a@n1'), /^critical: it has ended/)
 })
 
 t.test('what happens to a container happens to its instance', async (t) => {
-  const { engine, pass, ids, check, local } = await source(t)
-  engine.put({ id: 'a', ports: PORTS, health: 'starting' })
-  await pass(300)
+  const { host, run, ask, ids, check, local } = await following()
+  await run('web', { ...published(), ...CHECKED })
   t.match(check('docker:web@n1'), /^critical: starting/)
-  engine.put({ id: 'a', ports: PORTS, health: 'healthy' }, 'health_status')
-  await pass(300)
+  await host.next('health_status: healthy')
   t.match(check('docker:web@n1'), /^passing: healthy/)
-  engine.tell('a', 'kill', '15')
+  await host.docker.ask('POST /containers/web/kill?signal=TERM')
+  await sleep(10)
   t.equal(check('docker:web@n1'), 'critical: it is asked to end', 'before the program has ended')
-  engine.put({ id: 'a', status: 'exited', exitCode: 143 }, 'die')
-  await pass(300)
+  await host.end('web', 143)
   t.match(check('docker:web@n1'), /^critical: it has ended with exit code 143/)
   t.match(local.services.get('web@n1'), { port: 8080 }, 'where it was is still known')
-  engine.put({ id: 'a', name: 'shop', ports: PORTS }, 'rename')
-  await pass(300)
+  await ask('POST /containers/web/start')
+  await ask('POST /containers/web/rename?name=shop')
   t.same(ids(), ['shop@n1'])
-  engine.remove('a')
-  await pass(300)
-  t.same(ids(), [])
-  t.equal(local.checks.size, 0)
+  await ask('DELETE /containers/shop?force=1')
+  t.same([ids(), local.checks.size], [[], 0])
 })
 
+const COPY = { Labels: { ...ENABLED, 'constellation.service': 'web' } }
+
 t.test('several copies on one node have numbers, and keep them', async (t) => {
-  const labels = { 'constellation.enable': 'true', 'constellation.service': 'web' }
-  const { engine, pass, local } = await source(t)
-  for (const id of ['c', 'a', 'b']) engine.put({ id, name: id, labels })
-  await pass(300)
-  const names = () => [...local.services.values()].map(({ id, source }) => `${id} ${source?.name}`).sort()
-  t.same(names(), ['web@n1 a', 'web@n1#2 b', 'web@n1#3 c'])
-  engine.remove('a')
-  await pass(300)
-  t.same(names(), ['web@n1#2 b', 'web@n1#3 c'])
-  engine.remove('b')
-  engine.put({ id: 'b2', name: 'b', labels })
-  await pass(300)
-  t.same(names(), ['web@n1#2 b', 'web@n1#3 c'], 'made anew under its name')
-  engine.put({ id: 'd', name: 'd', labels })
-  await pass(300)
-  t.same(names(), ['web@n1 d', 'web@n1#2 b', 'web@n1#3 c'])
+  const host = await LocalEngine.start()
+  for (const name of ['c', 'a', 'b']) await host.run(name, COPY)
+  const { local } = await source(host)
+  const names = async () => {
+    await sleep(QUIET_MS)
+    return [...local.services.values()].map(({ id, source }) => `${id} ${source?.name}`).sort()
+  }
+  t.same(await names(), ['web@n1 a', 'web@n1#2 b', 'web@n1#3 c'])
+  await host.docker.ask('DELETE /containers/a?force=1')
+  t.same(await names(), ['web@n1#2 b', 'web@n1#3 c'])
+  const bringBack = takeAway(host)
+  await until(() => host.docker.ask('DELETE /containers/b?force=1'))
+  await host.run('b', COPY)
+  bringBack()
+  await sleep(5000)
+  t.same(await names(), ['web@n1#2 b', 'web@n1#3 c'], 'made anew under its name')
+  await host.run('d', COPY)
+  t.same(await names(), ['web@n1 d', 'web@n1#2 b', 'web@n1#3 c'])
 })
 
 t.test(
   'a container that is created anew keeps its id, even if it is inspected before the old one',
   async (t) => {
-    const labels = { 'constellation.enable': 'true', 'constellation.service': 'web' }
-    const { engine, pass, local } = await source(t)
-    engine.put({ id: 'old', name: 'web', labels })
-    await pass(300)
+    const { host, run, local } = await following()
+    await run('web', COPY)
+    await host.end('web')
     // Compose creates the new one before it removes the old one, so the new one is due first.
-    engine.put({ id: 'new', name: 'web', labels })
-    await pass(200)
-    engine.remove('old')
-    await pass(100)
-    await pass(300)
+    const { id } = await host.run('next', COPY)
+    const { name } = Object.assign(host.docker.container(id), { name: 'web' })
+    await sleep(200)
+    await host.docker.ask(`DELETE /containers/${name}`)
+    await sleep(QUIET_MS)
     t.same(
       [...local.services.values()].map(({ id, source }) => `${id} ${source?.id}`),
-      ['web@n1 new'],
+      [`web@n1 ${id}`],
     )
   },
 )
@@ -222,34 +223,35 @@ t.test(
 t.test('services that were registered otherwise are left alone', async (t) => {
   const local = new FakeLocal()
   local.putService({ ...service('web@n1'), name: 'mine' })
-  const { engine, pass, ids } = await source(t, new FakeEngine(), local)
-  engine.put({ id: 'a', ports: PORTS })
-  await pass(300)
+  const { run, ask, ids } = await following(local)
+  await run('web')
   t.same(ids(), ['web@n1', 'web@n1#2'])
   t.equal(local.services.get('web@n1')?.name, 'mine')
-  engine.remove('a')
-  await pass(300)
+  await ask('DELETE /containers/web?force=1')
   t.same(ids(), ['web@n1'])
 })
 
 t.test('what another client removed is back with the next look', async (t) => {
-  const engine = new FakeEngine()
-  engine.put({ id: 'a', ports: PORTS }, null)
-  const { local, pass, ids } = await source(t, engine)
+  const { run, local, ids } = await following()
+  await run('web')
   local.removeService('web@n1')
-  await pass(66_000)
+  await sleep(66_000)
   t.same(ids(), ['web@n1'])
 })
 
+/** Lets the engine drop and refuse its watchers while its containers run on. Returns the function that ends this. */
+function takeAway({ docker }: LocalEngine): () => void {
+  docker.setLiveRestore(true)
+  docker.crash()
+  return docker.fail(/version/)
+}
+
 t.test('while the engine is away, the port is looked for here, wherever a label sends others', async (t) => {
-  const engine = new FakeEngine()
-  const labels = { 'constellation.enable': 'true', 'constellation.address': 'other.example' }
-  engine.put({ id: 'a', ports: PORTS, labels }, null)
-  const { local, pass, health } = await source(t, engine)
+  const { host, run, local, health } = await following()
+  await run('web', published({ 'constellation.address': 'other.example' }))
   t.match(local.services.get('web@n1'), { address: 'other.example', port: 8080 })
-  engine.goDown(new DockerError('DKR_UNREACHABLE', 'gone'))
-  await settle()
-  await pass(5_000)
+  takeAway(host)
+  await sleep(5_100)
   t.match(health.definitions(), [{ id: 'docker-port:web@n1', kind: { address: '127.0.0.1:8080' } }])
 })
 
@@ -283,43 +285,42 @@ t.test('a check of an older agent that a label aimed is not resumed', async (t) 
     ...engineCheck({ id: 'web@n1' }, { status: 'passing', output: '' }),
     id: probeId('web@n1'),
   })
-  const engine = new FakeEngine()
-  engine.put({ id: 'a', ports: PORTS }, null)
-  await source(t, engine, local)
+  const host = await LocalEngine.start()
+  await host.run('web', published())
+  await source(host, local)
   t.notOk(local.checks.has(probeId('web@n1')), 'it goes with its label')
 })
 
 t.test('an engine that is away takes no service with it', async (t) => {
-  const engine = new FakeEngine()
-  engine.put({ id: 'a', ports: PORTS }, null)
-  engine.put({ id: 'b', name: 'sick', ports: { '80/tcp': [':8081'] }, health: 'unhealthy' }, null)
-  const { local, pass, ids, check, health } = await source(t, engine)
-  engine.goDown(new DockerError('DKR_UNREACHABLE', 'gone'))
-  await settle()
+  const { host, run, local, ids, check, health } = await following()
+  await run('web')
+  host.check.code = 1
+  await run('sick', { ...published({}, 8081), ...CHECKED })
+  await host.next('health_status: unhealthy')
+  const bringBack = takeAway(host)
+  await sleep(4_000)
   t.match(check('docker:web@n1'), /^passing/, 'a restart of the engine is no news')
-  await pass(5_000)
+  await sleep(1_100)
   t.same(ids(), ['sick@n1', 'web@n1'])
   t.match(check('docker:web@n1'), /^warning: the engine does not answer; before that: running/)
   t.match(check('docker:sick@n1'), /^critical: unhealthy/)
   t.match(health.definitions(), [{ id: 'docker-port:web@n1', kind: { address: '127.0.0.1:8080' } }])
   t.match(local.checks.get('docker-port:web@n1'), { status: 'passing', serviceId: 'web@n1' })
-  engine.down = null
-  await pass(30_000)
+  bringBack()
+  await sleep(30_000)
   t.match(check('docker:web@n1'), /^passing/)
   t.same(health.definitions(), [])
   t.notOk(local.checks.has('docker-port:web@n1'))
 })
 
 t.test('an engine that is away when the agent starts takes nothing with it either', async (t) => {
-  const engine = new FakeEngine()
-  const labels = { 'constellation.enable': 'true', 'constellation.address': 'other.example' }
-  engine.put({ id: 'a', ports: PORTS }, null)
-  engine.put({ id: 'b', name: 'named', ports: PORTS, labels }, null)
-  const first = await source(t, engine)
+  const first = await following()
+  await first.run('web')
+  await first.run('named', published({ 'constellation.address': 'other.example' }, 8081))
   await first.source.stop()
-  engine.down = new DockerError('DKR_UNREACHABLE', 'gone')
-  const { ids, pass, check, health } = await source(t, engine, first.local)
-  await pass(5_000)
+  takeAway(first.host)
+  const { ids, check, health } = await source(first.host, first.local)
+  await sleep(5_100)
   t.same(ids(), ['named@n1', 'web@n1'])
   t.match(check('docker:web@n1'), /^warning/)
   const probed = health.definitions().map(({ id }) => id)
@@ -327,21 +328,18 @@ t.test('an engine that is away when the agent starts takes nothing with it eithe
 })
 
 t.test('a check of a label runs once, changes with the label and ends with the container', async (t) => {
-  const labels = { 'constellation.enable': 'true', 'constellation.check.http': '/health' }
-  const { engine, pass, health, local } = await source(t)
-  engine.put({ id: 'a', ports: PORTS, labels })
-  await pass(300)
-  await pass(66_000)
+  const { host, run, ask, health, local } = await following()
+  const web = await run('web', published({ 'constellation.check.http': '/health' }))
+  await sleep(66_000)
   t.same(health.puts, ['docker-check:web@n1'])
   t.match(health.definitions(), [
     { kind: { url: 'http://127.0.0.1:8080/health', disableRedirects: true }, serviceId: 'web@n1' },
   ])
   t.equal(local.checks.get('docker-check:web@n1')?.status, 'critical', 'until it has run')
-  engine.put({ id: 'a', ports: PORTS, labels: { ...labels, 'constellation.check.http': '/' } })
-  await pass(300)
+  web.config.Labels['constellation.check.http'] = '/'
+  await ask('POST /containers/web/update')
   t.match(health.definitions(), [{ kind: { url: 'http://127.0.0.1:8080/' } }])
-  engine.put({ id: 'a', ports: PORTS, labels, status: 'exited', exitCode: 1 }, 'die')
-  await pass(300)
+  await host.end('web', 1)
   t.same(health.definitions(), [])
 })
 
@@ -352,10 +350,8 @@ t.test('what the catalog does not take is a problem of that container alone', as
       super.putService(service)
     }
   }
-  const { engine, pass, ids, source: made } = await source(t, new FakeEngine(), new FullLocal())
-  engine.put({ id: 'a', name: 'big' })
-  engine.put({ id: 'b', name: 'small' })
-  await pass(300)
+  const { run, ids, source: made } = await following(new FullLocal())
+  for (const name of ['big', 'small']) await run(name, { Labels: ENABLED })
   t.same(ids(), ['small@n1'])
   t.match(made.fates(), [
     { instance: null, problems: [{ code: 'refused', message: /too large/ }] },
@@ -369,25 +365,22 @@ t.test('an instance whose check does not fit is not there without it', async (t)
       throw new CatalogError('CAT_TOO_LARGE', 'too large')
     }
   }
-  const { engine, pass, ids, source: made } = await source(t, new FakeEngine(), new FullLocal())
-  engine.put({ id: 'a' })
-  await pass(300)
+  const { run, ids, source: made } = await following(new FullLocal())
+  await run('web')
   t.same(ids(), [])
   t.match(made.fates(), [{ instance: null, problems: [{ code: 'refused' }] }])
 })
 
 t.test('a problem is logged once', async (t) => {
-  const { engine, pass, lines } = await source(t)
-  engine.put({ id: 'a', labels: { 'constellation.enable': 'true', 'constellation.x': '1' } })
-  await pass(300)
-  await pass(66_000)
+  const { run, lines } = await following()
+  await run('web', published({ 'constellation.x': '1' }))
+  await sleep(66_000)
   t.equal(lines.filter((line) => line.includes('constellation.x')).length, 1)
 })
 
 t.test('without the source its instances go, and no others', async (t) => {
-  const { engine, pass, local, health, ids, source: made } = await source(t)
-  engine.put({ id: 'a' })
-  await pass(300)
+  const { run, local, health, ids, source: made } = await following()
+  await run('web')
   await made.stop()
   local.putService(service('mine'))
   forgetContainers({ local, health })
@@ -395,21 +388,21 @@ t.test('without the source its instances go, and no others', async (t) => {
 })
 
 t.test('a share makes a canary, or sets a container aside, from the first look on', async (t) => {
-  const engine = new FakeEngine()
-  engine.put({ id: 'a', ports: PORTS }, null)
-  const shares = new Map<string, unknown>([['a', 'none']])
-  const { local, source: made } = await source(t, engine, new FakeLocal(), shares)
+  const host = await LocalEngine.start()
+  const { id } = await host.run('web', published())
+  const shares = new Map<string, unknown>([[id, 'none']])
+  const { local, source: made } = await source(host, new FakeLocal(), shares)
   const maintenance = () => local.checks.get('_service_maintenance:web@n1')?.notes
   const canary = () => local.services.get('web@n1')?.labels?.['constellation.canary']
   t.match(maintenance(), /another version/)
 
-  shares.set('a', { canary: 10 })
+  shares.set(id, { canary: 10 })
   made.refresh()
   t.same([maintenance(), canary()], [undefined, '10'])
 
   local.putCheck(maintenanceCheck('web@n1', 'by hand'))
   for (const share of ['none', undefined]) {
-    shares.set('a', share)
+    shares.set(id, share)
     made.refresh()
     t.same([maintenance(), canary()], ['by hand', undefined], 'the maintenance of an operator stays')
   }

@@ -1,336 +1,294 @@
-import { setImmediate as turn } from 'node:timers/promises'
-import t, { type Test } from 'tap'
-import { DockerError } from '../../../providers/docker/errors.ts'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { DockerMetrics } from '../../../providers/docker/metrics.ts'
 import { DockerWatcher } from '../../../providers/docker/watcher.ts'
+import { systemClock } from '../../../runtime/clock.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
-import { FakeTimers } from '../../fake-timers.ts'
-import { FakeEngine } from './fixtures.ts'
+import { CHECKED, LocalEngine } from '../../world/local-engine.ts'
+import { t } from '../../world/tap.ts'
 
-const GONE = new DockerError('DKR_STREAM_ENDED', 'gone')
-
-/** Lets all pending callbacks run. */
-async function settle(): Promise<void> {
-  for (let i = 0; i < 20; i++) await turn()
-}
-
-async function watching(t: Test, engine = new FakeEngine(), options = {}) {
-  const timers = new FakeTimers()
+/** Starts a watcher, once `prepare` has set up its engine. */
+async function watching(prepare = (_: LocalEngine): unknown => null) {
+  const local = await LocalEngine.start()
+  await prepare(local)
+  const { engine, docker } = local
   const { log, lines } = memoryLog()
-  let changes = 0
+  const state = { changes: 0, losesEvents: false }
+  let hear = (_: object) => {}
+  const events = engine.events.bind(engine)
+  engine.events = (onEvent, signal) => {
+    hear = onEvent
+    return events((event) => state.losesEvents || onEvent(event), signal)
+  }
   const none = () => 0
-  const metrics = new DockerMetrics(undefined, {
-    connected: () => false,
-    containers: none,
-    instances: none,
-    problems: none,
-  })
-  const watcher = new DockerWatcher(options, {
-    engine,
-    timers,
-    random: () => 0.5,
-    log,
-    metrics,
-    onChange: () => {
-      changes += 1
-    },
-  })
+  const counts = { connected: () => false, containers: none, instances: none, problems: none }
+  const metrics = new DockerMetrics(undefined, counts)
+  const onChange = () => state.changes++
+  const watcher = new DockerWatcher(
+    {},
+    { engine, timers: systemClock, random: () => 0.5, log, metrics, onChange },
+  )
+  local.calls.length = 0
   await watcher.start()
-  t.teardown(() => watcher.stop())
-  await settle()
+  await watcher.firstLook
+  const idOf = (name: string) => docker.containers().find((each) => each.name === name)?.id ?? name
   return {
-    engine,
-    timers,
-    watcher,
-    lines,
-    changes: () => changes,
-    async pass(ms: number) {
-      timers.advance(ms)
-      await settle()
-    },
+    ...{ local, docker, watcher, lines, state },
+    /** Gives the watcher an event that the engine has not sent. */
+    tell: (name: string, action: string, signal = '') => hear({ container: idOf(name), action, signal }),
+    seen: (name: string) => watcher.containers.get(idOf(name)),
+    isStopping: (name: string) => watcher.isStopping(idOf(name)),
     names: () => [...watcher.containers.values()].map(({ name }) => name).sort(),
+    /** The watcher's questions since the last call of this function. */
+    asked: () =>
+      local.calls.splice(0).flatMap((call) => /^GET .*\/(\w+)$/.exec(call.replace('/json', ''))?.[1] ?? []),
+    stick: (name: string) => docker.fail(new RegExp(`${idOf(name)}/json`)),
   }
 }
+
+const two = async (local: LocalEngine) => [await local.run('a'), await local.run('b')]
 
 t.test('listens before it looks, so that what happens in between is not lost', async (t) => {
-  const engine = new FakeEngine()
-  engine.put({ id: 'a', name: 'a' }, null)
-  engine.whileListing = () => {
-    engine.put({ id: 'b', name: 'b' })
-    engine.whileListing = () => {}
-  }
-  const { pass, names, watcher } = await watching(t, engine)
-  t.same(engine.calls.slice(0, 3), ['connect', 'events', 'list'])
+  const { names, asked, watcher } = await watching(async (local) => {
+    await local.run('a')
+    const end = local.docker.before(/containers\/\w+\/json/, () => end() ?? local.run('b'))
+  })
+  t.same(asked().slice(0, 3), ['version', 'events', 'containers'])
   t.ok(watcher.standing.connected)
   t.same(names(), ['a'])
-  await pass(300)
+  await sleep(310)
   t.same(names(), ['a', 'b'])
 })
 
 t.test('looks only at the container an event is about, when nothing more is heard of it', async (t) => {
-  const { engine, pass, changes } = await watching(t)
-  engine.put({ id: 'a' })
-  engine.tell('b', 'create')
-  await pass(200)
-  engine.tell('a', 'rename')
-  await pass(100)
-  engine.calls.length = 0
-  const before = changes()
-  await pass(200)
-  t.same(engine.calls, ['inspect a'])
-  t.equal(changes(), before + 1)
+  const { tell, asked, state } = await watching(two)
+  tell('a', 'update')
+  tell('b', 'update')
+  await sleep(200)
+  tell('a', 'rename')
+  await sleep(110)
+  asked()
+  state.changes = 0
+  await sleep(200)
+  t.same([asked(), state.changes], [['a'], 1])
 })
 
 t.test('a container that is never quiet is looked at all the same', async (t) => {
-  const { engine, pass } = await watching(t)
-  engine.put({ id: 'a' })
-  engine.calls.length = 0
-  for (let ms = 0; ms < 2000; ms += 200) {
-    t.same(engine.calls, [], `after ${ms} ms`)
-    engine.tell('a', 'rename')
-    await pass(200)
+  const { tell, asked } = await watching(two)
+  asked()
+  for (let ms = 0; ms < 2000; ms += 205) {
+    t.same(asked(), [], `after ${ms} ms`)
+    tell('a', 'rename')
+    await sleep(205)
   }
-  t.same(engine.calls, ['inspect a'])
+  t.same(asked(), ['a'])
 })
 
 t.test('what decides whether a container gets traffic is looked at without delay', async (t) => {
-  const { engine, pass, watcher } = await watching(t)
-  engine.put({ id: 'a', health: 'healthy' })
-  await pass(300)
-  engine.put({ id: 'a', health: 'unhealthy' }, 'health_status')
-  await pass(0)
-  t.equal(watcher.containers.get('a')?.health?.status, 'unhealthy')
-  engine.put({ id: 'a', status: 'exited', exitCode: 137 }, 'die')
-  engine.tell('a', 'stop')
-  await pass(0)
-  t.equal(watcher.containers.get('a')?.state, 'exited')
+  const { local, seen, tell } = await watching((local) => local.run('a', CHECKED))
+  local.check.code = 1
+  await local.next('health_status: unhealthy')
+  t.equal(seen('a').health.status, 'unhealthy')
+  local.docker.onEvent(({ Action }) => Action === 'die' && setTimeout(() => tell('a', 'stop'), 1))
+  await local.end('a', 137)
+  t.equal(seen('a').state, 'exited')
 })
 
-t.test('a container that starts is looked at when it has not ended at once', async (t) => {
-  const { engine, pass, names } = await watching(t)
-  engine.put({ id: 'a' })
-  await pass(200)
+t.test('a container is looked at when it has not ended at once, and forgotten when it is gone', async (t) => {
+  const { local, docker, names } = await watching()
+  await local.run('a')
+  await sleep(200)
   t.same(names(), [])
-  await pass(100)
-  t.same(names(), ['web'])
-})
-
-t.test('a container that is gone by the time it is looked at is forgotten', async (t) => {
-  const { engine, pass, names } = await watching(t)
-  engine.put({ id: 'a' })
-  await pass(300)
-  t.same(names(), ['web'])
-  engine.remove('a')
-  await pass(300)
+  await sleep(110)
+  t.same(names(), ['a'])
+  await docker.ask('DELETE /containers/a?force=1')
+  await sleep(310)
   t.same(names(), [])
 })
 
 t.test('what no event told of is found within a minute', async (t) => {
-  const { engine, pass, names } = await watching(t)
-  engine.put({ id: 'a', name: 'quiet' }, null)
-  await pass(59_000)
+  const { local, state, names } = await watching()
+  state.losesEvents = true
+  await local.run('quiet')
+  await sleep(59_000)
   t.same(names(), [])
-  await pass(1_500)
+  await sleep(1_500)
   t.same(names(), ['quiet'])
 })
 
 t.test('a HEALTHCHECK Podman tells of is looked at twice: it tells too early', async (t) => {
-  const engine = new FakeEngine()
-  engine.product = 'podman'
-  engine.put({ id: 'a', health: 'starting' }, null)
-  const { pass, watcher } = await watching(t, engine)
-  engine.tell('a', 'health_status')
-  await pass(300)
-  t.equal(watcher.containers.get('a')?.health?.status, 'starting')
-  engine.put({ id: 'a', health: 'healthy' }, null)
-  await pass(1_000)
-  t.equal(watcher.containers.get('a')?.health?.status, 'healthy')
+  const { state, tell, seen } = await watching(async (local) => {
+    const info = await local.engine.connect(new AbortController().signal)
+    local.engine.connect = async () => ({ ...info, product: 'podman' })
+    await local.run('a', CHECKED)
+  })
+  state.losesEvents = true
+  tell('a', 'health_status')
+  await sleep(310)
+  t.equal(seen('a').health.status, 'starting')
+  await sleep(1_000)
+  t.equal(seen('a').health.status, 'healthy')
 })
 
 t.test('keeps what it knows while the engine is away, and looks at everything when it is back', async (t) => {
-  const { engine, pass, watcher, names, lines } = await watching(t)
-  engine.put({ id: 'a', name: 'a' })
-  await pass(300)
-  engine.goDown(GONE)
-  await settle()
+  const { local, docker, watcher, names, lines } = await watching((local) => local.run('a'))
+  const mend = docker.fail(/version/)
+  docker.crash()
+  await sleep(10)
   t.match(watcher.standing, { connected: false, error: { code: 'DKR_STREAM_ENDED' } })
-  t.same(names(), ['a'])
-  engine.containers.clear()
-  engine.put({ id: 'b', name: 'b' }, null)
-  await pass(10_000)
-  t.same(names(), ['a'])
-  engine.down = null
-  await pass(30_000)
-  t.ok(watcher.standing.connected)
-  t.same(names(), ['b'])
-  t.equal(lines.filter((line) => line.includes('"level":40')).length, 1, 'one warning for one outage')
+  await sleep(20_000)
+  await docker.ask('DELETE /containers/a?force=1')
+  await local.run('b')
+  const warnings = () => lines.filter((line) => line.includes('"level":40')).length
+  const before = warnings()
+  await sleep(10_000)
+  t.same([names(), warnings()], [['a'], before], 'the same failure is not told again')
+  mend()
+  await sleep(3_000)
+  t.same([watcher.standing.connected, names()], [true, ['b']])
 })
 
 t.test('asks an engine that is away ever more rarely', async (t) => {
-  const engine = new FakeEngine()
-  engine.down = new DockerError('DKR_UNREACHABLE', 'no')
-  const { timers } = await watching(t, engine)
-  const pauses: number[] = []
-  for (let i = 0; i < 9; i++) {
-    const [pause = 0] = timers.pending()
-    pauses.push(pause)
-    timers.advance(pause)
-    await settle()
-  }
+  const times: number[] = []
+  await watching(({ docker }) => {
+    docker.before(/version/, () => times.push(performance.now()))
+    docker.fail(/version/)
+  })
+  await sleep(17_000)
+  const pauses = times.slice(1).map((time, at) => Math.round((time - times[at]) / 50) * 50)
   t.same(pauses, [250, 500, 1000, 2000, 2500, 2500, 2500, 2500, 2500])
 })
 
 t.test('one container that cannot be inspected stops nothing', async (t) => {
-  const engine = new FakeEngine()
-  engine.put({ id: 'a', name: 'a' }, null)
-  engine.put({ id: 'b', name: 'b' }, null)
-  engine.stuck.add('a')
-  const { watcher, names } = await watching(t, engine)
-  t.ok(watcher.standing.connected)
-  t.same(names(), ['b'])
+  const { watcher, names } = await watching(async (local) => {
+    const [{ id }] = await two(local)
+    local.docker.fail(new RegExp(id))
+  })
+  t.same([watcher.standing.connected, names()], [true, ['b']])
 })
 
 t.test('what was heard of a container that could not be inspected is looked at once more', async (t) => {
-  const engine = new FakeEngine()
-  engine.put({ id: 'a' }, null)
-  engine.put({ id: 'b' }, null)
-  const { watcher, pass } = await watching(t, engine)
-  const end = () => {
-    engine.stuck.add('a')
-    engine.put({ id: 'a', status: 'exited' }, 'die')
-    engine.put({ id: 'b', status: 'exited' }, 'die')
+  const { local, watcher, state, tell, seen, stick, asked } = await watching(two)
+  state.losesEvents = true
+  await local.end('a')
+  const hearOfBoth = async () => {
+    const mend = stick('a')
+    for (const name of ['a', 'b']) tell(name, 'die')
+    return sleep(10, mend)
   }
-  end()
-  await pass(0)
-  t.equal(watcher.containers.get('a')?.state, 'running')
-  engine.stuck.clear()
-  await pass(1_000)
-  t.equal(watcher.containers.get('a')?.state, 'exited')
-  engine.put({ id: 'a' }, null)
-  engine.put({ id: 'b' }, null)
-  await pass(60_000)
-  t.equal(watcher.containers.get('a')?.state, 'running')
-  end()
-  await pass(0)
-  engine.calls.length = 0
-  await pass(30_000)
-  t.same(engine.calls, ['inspect a'], 'then with all the others')
+  const mend = await hearOfBoth()
+  t.equal(seen('a').state, 'running')
+  mend()
+  await sleep(1_010)
+  t.equal(seen('a').state, 'exited')
+  await hearOfBoth()
+  asked()
+  await sleep(30_000)
+  t.same(asked(), ['a'], 'then with all the others')
   t.ok(watcher.standing.connected)
 })
 
 t.test('what was heard before a look at everything that failed for it is not forgotten', async (t) => {
-  const engine = new FakeEngine()
-  engine.put({ id: 'a' }, null)
-  engine.put({ id: 'b' }, null)
-  const { watcher, pass } = await watching(t, engine)
-  engine.stuck.add('a')
-  await pass(59_900)
-  engine.put({ id: 'a', status: 'paused' }, 'pause')
-  await pass(100)
-  engine.stuck.clear()
-  await pass(1_000)
-  t.equal(watcher.containers.get('a')?.state, 'paused')
+  const { docker, seen, stick } = await watching(two)
+  const mend = stick('a')
+  await sleep(59_900)
+  await docker.ask('POST /containers/a/pause')
+  await sleep(150)
+  mend()
+  await sleep(1_000)
+  t.equal(seen('a').state, 'paused')
 })
 
 t.test('knows which containers are asked to end, until they end or do not', async (t) => {
-  const { engine, pass, watcher, changes } = await watching(t)
-  engine.put({ id: 'a' })
-  await pass(300)
-  engine.tell('a', 'kill', '10')
-  t.notOk(watcher.isStopping('a'), 'SIGUSR1 asks for something else')
-  const before = changes()
-  engine.tell('a', 'kill', '15')
-  t.ok(watcher.isStopping('a'))
-  t.equal(changes(), before + 1, 'told at once')
-  engine.put({ id: 'a', status: 'exited' }, 'die')
-  t.ok(watcher.isStopping('a'), 'the picture is still that of before')
-  await pass(0)
-  t.notOk(watcher.isStopping('a'))
-  engine.put({ id: 'a' }, 'start')
-  await pass(300)
-  engine.tell('a', 'kill', 'SIGTERM')
-  await pass(14_000)
-  t.ok(watcher.isStopping('a'))
-  await pass(1_000)
-  t.notOk(watcher.isStopping('a'))
+  const { local, docker, state, tell, isStopping } = await watching(two)
+  tell('a', 'kill', '10')
+  t.notOk(isStopping('a'), 'SIGUSR1 asks for something else')
+  state.changes = 0
+  tell('a', 'kill', '15')
+  t.same([isStopping('a'), state.changes], [true, 1], 'told at once')
+  state.losesEvents = true
+  await local.end('a')
+  tell('a', 'die')
+  t.ok(isStopping('a'), 'the picture is still that of before')
+  await sleep(10)
+  t.notOk(isStopping('a'))
+  state.losesEvents = false
+  await docker.ask('POST /containers/a/start')
+  await sleep(310)
+  tell('a', 'kill', 'SIGTERM')
+  await sleep(14_000)
+  t.ok(isStopping('a'))
+  await sleep(1_000)
+  t.notOk(isStopping('a'))
 })
 
 t.test('a storm of events becomes one look at everything', async (t) => {
-  const { engine, pass } = await watching(t)
-  engine.calls.length = 0
-  for (let i = 0; i < 600; i++) engine.tell(`c${i}`, 'start')
-  await pass(0)
-  t.equal(engine.calls[0], 'list')
-  t.ok(engine.calls.length < 5, `${engine.calls.length} calls`)
+  const { tell, asked } = await watching()
+  asked()
+  for (let i = 0; i < 600; i++) tell(`c${i}`, 'start')
+  await sleep(1000)
+  t.same(asked(), ['containers'])
 })
 
 t.test('a stop begins with the signal of its container, however it is spelt', async (t) => {
-  const { engine, pass, watcher } = await watching(t)
-  const spellings = [
-    ['SIGWINCH', '28'],
-    ['winch', '28'],
-    [28, 'SIGWINCH'],
-    ['SIGRTMIN+3', '37'],
-    ['RTMAX-1', '63'],
-  ] as const
-  for (const [stopSignal, sent] of spellings) {
-    engine.put({ id: 'a', stopSignal })
-    await pass(300)
-    engine.tell('a', 'kill', '1')
-    t.notOk(watcher.isStopping('a'), 'SIGHUP asks for a reload')
-    engine.tell('a', 'kill', sent)
-    t.ok(watcher.isStopping('a'), `${stopSignal}`)
+  const { local, tell, isStopping } = await watching()
+  const spellings = { SIGWINCH: '28', winch: '28', 28: 'SIGWINCH', 'SIGRTMIN+3': '37', 'RTMAX-1': '63' }
+  for (const [StopSignal, sent] of Object.entries(spellings)) {
+    const { name } = await local.run(`sent-${StopSignal.replace('+', '')}`, { StopSignal })
+    await sleep(310)
+    tell(name, 'kill', '1')
+    t.notOk(isStopping(name), 'SIGHUP asks for a reload')
+    tell(name, 'kill', sent)
+    t.ok(isStopping(name), StopSignal)
   }
 })
 
 t.test('a stop lasts as long as its container says, and a kill until the end', async (t) => {
-  const { engine, pass, watcher } = await watching(t)
+  const { local, docker, tell, isStopping } = await watching()
   const timeouts = { slow: 90, killed: 90, endless: -1 }
-  const stopping = () => Object.keys(timeouts).filter((id) => watcher.isStopping(id))
-  for (const [id, stopTimeout] of Object.entries(timeouts)) {
-    engine.put({ id, stopTimeout, stopSignal: 'SIGWINCH' })
-    engine.tell(id, 'kill', '28')
+  const stopping = () => Object.keys(timeouts).filter(isStopping)
+  for (const [name, StopTimeout] of Object.entries(timeouts)) {
+    await local.run(name, { StopTimeout, StopSignal: 'SIGWINCH' })
+    await docker.ask(`POST /containers/${name}/kill?signal=WINCH`)
   }
-  await pass(300)
-  await pass(90_000)
+  await sleep(90_000)
   t.same(stopping(), ['slow', 'killed', 'endless'], 'though the signal came before the first inspection')
-  engine.tell('killed', 'kill', '9')
-  await pass(3_600_000)
+  tell('killed', 'kill', '9')
+  await sleep(1_800_000)
   t.same(stopping(), ['killed', 'endless'])
 })
 
 t.test('a stop outlasts a broken connection, but not a new start that was missed', async (t) => {
-  const { engine, pass, watcher } = await watching(t)
-  for (const id of ['a', 'b']) {
-    engine.put({ id, stopTimeout: 90 })
-    engine.tell(id, 'kill', '15')
+  const { local, docker, watcher, isStopping } = await watching(({ docker }) => docker.setLiveRestore(true))
+  for (const name of ['a', 'b']) {
+    await local.run(name, { StopTimeout: 90 })
+    await docker.ask(`POST /containers/${name}/kill?signal=TERM`)
   }
-  await pass(300)
-  engine.goDown(GONE)
-  await pass(0)
-  engine.put({ id: 'b', stopTimeout: 90, startedAt: 'later' }, null)
-  engine.down = null
-  await pass(1_000)
-  t.same([watcher.standing.connected, watcher.isStopping('a'), watcher.isStopping('b')], [true, true, false])
+  await sleep(310)
+  const mend = docker.fail(/version/)
+  docker.crash()
+  await sleep(10_000)
+  await docker.ask('POST /containers/b/restart?t=0')
+  mend()
+  await sleep(3_000)
+  t.same([watcher.standing.connected, isStopping('a'), isStopping('b')], [true, true, false])
 })
 
 t.test('a caller can cut the wait after a start short', async (t) => {
-  const { engine, pass, names, watcher } = await watching(t)
-  engine.put({ id: 'a', name: 'a' })
-  watcher.inspectAgain('a')
-  await pass(0)
+  const { local, names, watcher } = await watching()
+  const { id } = await local.run('a')
+  await sleep(10)
+  watcher.inspectAgain(id)
+  await sleep(10)
   t.same(names(), ['a'])
 })
 
 t.test('an early pass makes one run of a starting container healthy, until it is withdrawn', async (t) => {
-  const { engine, pass, watcher } = await watching(t)
-  engine.put({ id: 'a', health: 'starting' })
-  await pass(300)
-  const run = watcher.containers.get('a')?.startedAt ?? ''
+  const { watcher, seen } = await watching((local) => local.run('a', CHECKED))
+  const { id, startedAt: run } = seen('a')
   const healthAfter = async (startedAt: string, hasPassed: boolean) => {
-    watcher.setEarlyPass('a', startedAt, hasPassed)
-    await pass(0)
-    return watcher.containers.get('a')?.health?.status
+    watcher.setEarlyPass(id, startedAt, hasPassed)
+    await sleep(10)
+    return seen('a').health.status
   }
   t.equal(await healthAfter('earlier', true), 'starting')
   t.equal(await healthAfter(run, true), 'healthy')

@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path'
 import { pino } from 'pino'
+import { DockerRefusal } from '../../../discovery/health/probes/docker-refusal.ts'
 import { guardDefinition } from '../../../providers/guard/definition.ts'
 import type { HelperDefinition } from '../../../providers/helpers/definition.ts'
 import { LinkContainers } from '../../../providers/networks/link-containers.ts'
@@ -10,14 +11,21 @@ import { createPlaceholders } from '../../../providers/projects/data/release/pla
 import { Storage } from '../../../providers/projects/data/storage.ts'
 import { measurePath } from '../../../providers/projects/figures/disk-usage.ts'
 import { HostRestic } from '../../../providers/restic/host-restic.ts'
-import { FakeEngine } from './fake-engine.ts'
 
 /** Lets each user of the library ask for its helper, and returns the requests that reach the engine. */
 export async function definitionsOfAllKinds(folder: string): Promise<Record<string, HelperDefinition>> {
   const { signal } = new AbortController()
-  const engine = new FakeEngine()
-  engine.before = (call) => {
-    if (call.startsWith('create')) throw new Error('the definition is all that the test needs')
+  const requested: HelperDefinition[] = []
+  const client = {
+    info: async () => ({}),
+    listContainers: async () => [],
+    getContainer: () => ({ inspect: () => Promise.reject(new DockerRefusal(404, '', '')) }),
+    createContainer: (definition: HelperDefinition) =>
+      Promise.reject(new Error(`${requested.push(definition)}`)),
+  }
+  const engine = {
+    connect: async () => ({ product: 'docker' }),
+    use: async (_, call) => call(client, signal),
   }
   const node = 'n1'
   const sources = resolve(import.meta.dirname, '../../..')
@@ -61,7 +69,7 @@ export async function definitionsOfAllKinds(folder: string): Promise<Record<stri
   }
   for (const [kind, use] of Object.entries(users)) {
     const cause = await use().catch((error) => error)
-    const [definition] = engine.definitions.splice(0)
+    const [definition] = requested.splice(0)
     if (definition === undefined) throw new Error(`no helper was requested for ${kind}`, { cause })
     definitions[kind] = definition
   }

@@ -1,41 +1,37 @@
-import t from 'tap'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { LinkKeeper } from '../../../providers/networks/link-keeper.ts'
-import { FakeTimers } from '../../fake-timers.ts'
-import { FakeEngine } from '../helpers/fake-engine.ts'
+import { LocalEngine } from '../../world/local-engine.ts'
+import { t } from '../../world/tap.ts'
 
 const NETWORK = { name: 'back', subnet: '10.200.0.0/22', slice: 1, isInternal: false }
 
-/** Keeps a link that answers `bootMs` after its start, which takes the engine 25 s. Returns how many containers that needed. */
-async function containersFor(bootMs: number, cpuTime = () => 0): Promise<number> {
-  const [engine, clock] = [new FakeEngine(), new FakeTimers()]
-  let answersAtMs = Number.POSITIVE_INFINITY
-  engine.cpuTime = cpuTime
-  engine.before = (call) => {
-    if (!call.startsWith('start')) return
-    clock.advance(25_000)
-    answersAtMs = clock.now() + bootMs
-  }
-  const linkOf = () => ({
-    folder: import.meta.dirname,
-    listen() {},
-    channel: { isResponsive: clock.now() >= answersAtMs },
+for (const [name, bootMs, load, containers] of [
+  ['counts from its start, however long the engine takes', 11_000, 0, 1],
+  ['doubles after each miss', 70_000, 0, 3],
+  ['is renewed while it computes', 30_000, 0.5, 1],
+  ['is not renewed while it only waits', 30_000, 0.01, 2],
+] as const)
+  t.test(`the time of a slow link ${name}`, async (t) => {
+    const { host, docker, engine, events } = await LocalEngine.start()
+    host.install(process.execPath, () => new Promise(() => {}))
+    await docker.ask('POST /networks/create', {
+      Name: 'back',
+      IPAM: { Config: [{ Subnet: NETWORK.subnet }] },
+    })
+    let answersAtMs = Number.POSITIVE_INFINITY
+    docker.before(/start$/, async () => {
+      const [link] = docker.containers()
+      if (link.isUp) return
+      await sleep(25_000)
+      link.load = load
+      answersAtMs = performance.now() + bootMs
+    })
+    const linkOf = () => ({
+      folder: '/srv',
+      listen() {},
+      channel: { isResponsive: performance.now() >= answersAtMs },
+    })
+    const keeper = new LinkKeeper(engine, { linkOf } as never)
+    for (; !keeper.isUp(NETWORK); await sleep(2000)) await keeper.keep(NETWORK, new AbortController().signal)
+    t.equal(events.filter((event) => event.startsWith('start')).length, containers)
   })
-  const keeper = new LinkKeeper(engine, { linkOf } as never, clock)
-  for (; !keeper.isUp(NETWORK) && clock.now() < 600_000; clock.advance(2000))
-    await keeper.keep(NETWORK, new AbortController().signal)
-  return engine.definitions.length
-}
-
-t.test('a slow link comes up', async (t) => {
-  let used = 0
-  t.same(
-    await Promise.all([
-      containersFor(11_000),
-      containersFor(70_000),
-      containersFor(30_000, () => ++used * 5e8),
-      containersFor(30_000, () => 5e8),
-    ]),
-    [1, 3, 1, 2],
-    'its time counts from its start, doubles after each miss, and is renewed only while it computes',
-  )
-})

@@ -2,21 +2,21 @@ import t from 'tap'
 import { TraefikView } from '../../../providers/traefik/view/view.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
 import { fc } from '../../fast-check.ts'
+import { decodeBody } from './decode-body.ts'
 import { FakeCatalog, type InstanceSpec, instance } from './fixtures.ts'
-import { type PollAnswer, SimulatedPoller } from './poller.ts'
 
 const RELEASE = '3.2'
 const NODES = ['n1', 'n2', 'n3']
 const NAMES = ['a', 'b', 'c', 'd', 'e']
-/** A minute and a half of waiting, then one more poll. */
+/** The view holds a change back for less than this. */
 const QUIET_MS = 100_000
-const STEP_MS = 250
+const POLL_MS = 5000
 
 type Event =
   | { readonly kind: 'toggle' | 'remove' | 'add'; readonly which: number }
   | { readonly kind: 'node'; readonly node: number; readonly alive: boolean }
   | { readonly kind: 'label'; readonly which: number; readonly label: string; readonly value: string }
-  | { readonly kind: 'agent'; readonly state: 'down' | 'starting' | 'up' }
+  | { readonly kind: 'agent'; readonly state: 'down' | 'up' }
   | { readonly kind: 'all gone' | 'all back' }
   | { readonly kind: 'wait'; readonly ms: number }
 
@@ -40,7 +40,7 @@ const event: fc.Arbitrary<Event> = fc.oneof(
   }),
   fc.record({
     kind: fc.constant('agent' as const),
-    state: fc.constantFrom('down' as const, 'starting' as const, 'up' as const),
+    state: fc.constantFrom('down' as const, 'up' as const),
   }),
   fc.record({ kind: fc.constantFrom('all gone' as const, 'all back' as const) }),
   fc.record({ kind: fc.constant('wait' as const), ms: fc.constantFrom(500, 3000, 12_000, 70_000) }),
@@ -49,7 +49,10 @@ const event: fc.Arbitrary<Event> = fc.oneof(
 /** The agent's side: instances that change, and their view, which a restart replaces by a new one. */
 class World {
   time = 1_000_000
-  agent: 'down' | 'starting' | 'up' = 'up'
+  agent: 'down' | 'up' = 'up'
+  /** Each body that differs from the one before. */
+  readonly served: string[] = []
+  #nextPoll = this.time
   readonly #specs: (InstanceSpec | null)[]
   readonly #alive = new Set(NODES)
   readonly #catalog: FakeCatalog
@@ -129,80 +132,59 @@ class World {
     this.#catalog.set(this.#instances())
   }
 
-  answer(): PollAnswer {
-    if (this.agent === 'down') return 'down'
-    if (this.agent === 'starting') return { status: 503, body: '{"error":{}}' }
-    return { status: 200, body: String(this.#view.document().body) }
-  }
-
   /** The document once no change is held back any more. */
   final(): string {
     return String(this.#start().document().body)
   }
 
-  run(ms: number, poller: SimulatedPoller): void {
-    for (const end = this.time + ms; this.time < end; this.time += STEP_MS) {
-      if (this.time >= poller.next) poller.poll(this.time, this.answer())
+  /** Lets time pass. A poll that finds no agent is repeated after `retryMs`. */
+  run(ms: number, retryMs: number): void {
+    const end = this.time + ms
+    for (; this.#nextPoll < end; this.#nextPoll += this.agent === 'up' ? POLL_MS : retryMs) {
+      this.time = this.#nextPoll
+      const body = this.agent === 'up' ? String(this.#view.document().body) : null
+      if (body !== null && body !== this.served.at(-1)) this.served.push(body)
     }
+    this.time = end
   }
 }
 
-function play(events: readonly Event[], seed: number) {
-  let state = seed
-  const random = () => {
-    state = (state * 1_103_515_245 + 12_345) % 2 ** 31
-    return state / 2 ** 31
-  }
-  const poller = new SimulatedPoller(RELEASE, random)
+function play(events: readonly Event[], retryMs = POLL_MS): World {
   const world = new World()
-  world.run(10_000, poller)
+  world.run(10_000, retryMs)
   for (const event of events) {
-    if (event.kind === 'wait') world.run(event.ms, poller)
+    if (event.kind === 'wait') world.run(event.ms, retryMs)
     else world.apply(event)
   }
   world.apply({ kind: 'agent', state: 'up' })
-  world.run(QUIET_MS, poller)
-  return { poller, world }
+  world.run(retryMs + QUIET_MS, retryMs)
+  return world
 }
 
 t.test('no sequence of events leaves Traefik with a stale or an empty configuration', (t) => {
   fc.assert(
-    fc.property(fc.array(event, { maxLength: 25 }), fc.nat(), (events, seed) => {
-      const { poller, world } = play(events, seed)
-      if (poller.refused.length > 0) throw new Error(`refused: ${poller.refused[0]}`)
-      if (poller.emptied > 0) throw new Error('emptied')
-      if (poller.applied !== world.final()) throw new Error(`stale: ${poller.applied}\nnot ${world.final()}`)
-    }),
+    fc.property(
+      fc.array(event, { maxLength: 25 }),
+      fc.integer({ min: 250, max: 90_000 }),
+      (events, retryMs) => {
+        const world = play(events, retryMs)
+        for (const body of world.served) {
+          const { accepted, empty } = decodeBody(body, { release: RELEASE })
+          if (!accepted || empty) throw new Error(`refused or empty: ${body}`)
+        }
+        if (world.served.at(-1) !== world.final())
+          throw new Error(`stale: ${world.served.at(-1)}\nnot ${world.final()}`)
+      },
+    ),
     { numRuns: 60 },
   )
   t.end()
 })
 
 t.test('a service that comes and goes within a second costs no reload', (t) => {
-  const quiet = play([], 1).poller.reloads
+  const quiet = play([]).served.length
   const toggle = { kind: 'toggle', which: 0 } as const
   const flap = Array.from({ length: 20 }, () => toggle)
-  t.equal(play(flap, 1).poller.reloads, quiet)
-  t.end()
-})
-
-t.test('the poller is one that would notice', (t) => {
-  const poller = new SimulatedPoller('3.0', () => 0.5)
-  const good = '{"http":{"middlewares":{"m":{"compress":{}}}}}'
-  poller.poll(0, { status: 200, body: good })
-  t.match([poller.applied, poller.next], [good, 5000])
-  const bad = '{"http":{}}'
-  poller.poll(5000, { status: 200, body: bad })
-  t.same([poller.applied, poller.refused], [good, [bad]])
-  poller.poll(5500, { status: 200, body: bad })
-  t.same(poller.refused, [bad], 'the same bytes are not looked at again')
-  for (const status of [204, 304, 404, 503]) {
-    poller.poll(6000, { status, body: '' })
-    t.equal(poller.applied, good, `${status}`)
-  }
-  for (let i = 0; i < 40; i += 1) poller.poll(7000, 'down')
-  t.equal(poller.next, 67_000, 'at most a minute')
-  poller.poll(67_000, { status: 200, body: '{}' })
-  t.equal(poller.emptied, 1)
+  t.equal(play(flap).served.length, quiet)
   t.end()
 })

@@ -1,52 +1,36 @@
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
-import t, { type Test } from 'tap'
 import { besideOthers, labelledContainers, NOT_SET } from '../../../../agent/features/docker/unread.ts'
-import { EngineServer } from '../../../providers/docker/engine/engine-server.ts'
-import { inspection } from '../../../providers/docker/fixtures.ts'
+import { LocalEngine } from '../../../world/local-engine.ts'
+import { SOCKET } from '../../../world/programs/docker/daemon.ts'
+import { t } from '../../../world/tap.ts'
 import { localCluster } from '../../local-cluster.ts'
 
-async function engine(t: Test) {
-  const folder = mkdtempSync(join(tmpdir(), 'cst-unread-'))
-  const socket = join(folder, 'e.sock')
-  const server = new EngineServer('docker 28')
-  await server.listen(socket)
-  t.teardown(() => server.close().then(() => rmSync(folder, { recursive: true })))
-  return { server, socket }
-}
+const ROUTED = { Labels: { 'traefik.enable': 'true' } }
+const look = (checks = [NOT_SET]) =>
+  labelledContainers({ node: 'n1', checks, env: { DOCKER_HOST: `unix://${SOCKET}` } })
 
 t.test('running containers with labels are named, unless Docker is off on purpose', async (t) => {
-  const { server, socket } = await engine(t)
-  const look = (checks = [NOT_SET]) =>
-    labelledContainers({ node: 'n1', checks, env: { DOCKER_HOST: `unix://${socket}` } })
-  server.containers.set('a', inspection({ id: 'a', name: 'db', labels: {} }))
-  server.containers.set('b', inspection({ id: 'b', name: 'old', status: 'exited' }))
+  const local = await LocalEngine.start()
+  await local.run('db')
+  await local.run('old', ROUTED)
+  await local.end('old')
   t.same(await look(), [])
-  server.containers.set('c', inspection({ id: 'c', labels: { 'traefik.enable': 'true' } }))
+  await local.run('web', ROUTED)
   t.match(await look(), [{ id: 'docker-off:n1', seen: /1 container .*: "web"$/, remedy: /setup --docker/ }])
-  const asked = server.requests.length
-  t.same(await look([]), [])
-  t.equal(server.requests.length, asked)
+  local.calls.length = 0
+  t.same([await look([]), local.calls], [[], []])
 })
 
 t.test('a user who may not open the socket has seen nothing wrong', async (t) => {
-  const { socket } = await engine(t)
-  const look = () =>
-    labelledContainers({ node: 'n1', checks: [NOT_SET], env: { DOCKER_HOST: `unix://${socket}` } })
-  // The first look loads modules, which the other user may be unable to read.
-  await look()
-  chmodSync(dirname(socket), 0o755)
-  chmodSync(socket, 0)
-  const user = process.geteuid()
-  if (user === 0) process.seteuid(65_534)
-  t.same(await look().finally(() => process.seteuid(user)), [])
+  const local = await LocalEngine.start()
+  await local.run('web', ROUTED)
+  const user = { uid: 65_534, gid: 65_534 }
+  await local.host.start(['look'], async () => Number(t.same(await look(), [])), { user }).ended()
 })
 
 t.test('the agent tells a default from a choice', async (t) => {
   const said = async (settings: object) => {
     const { n1 } = await localCluster(t, ['n1'], settings)
-    const { checks } = await (await fetch(`http://${n1.address}/api/v1/findings`)).json()
+    const { checks } = JSON.parse((await n1.ask('/api/v1/findings')).text)
     return checks.find(({ check }) => check === 'docker')
   }
   t.same(await said({}), NOT_SET)
@@ -54,12 +38,12 @@ t.test('the agent tells a default from a choice', async (t) => {
 })
 
 t.test('a host with a socket is told if the others read Docker, and the socket stays closed', async (t) => {
-  const { server, socket } = await engine(t)
+  const { calls } = await LocalEngine.start()
   const catalog = (kind: string) => ({
     nodes: () => [{ record: { name: 'n1', services: new Map([['web', { source: { kind } }]]) } }],
   })
-  t.match(besideOthers('n3', catalog('docker'), socket), [{ id: 'docker-off:n3', seen: /unlike n1/ }])
-  t.same(besideOthers('n3', catalog('file'), socket), [])
-  t.same(besideOthers('n3', catalog('docker'), `${socket}.none`), [])
-  t.same(server.requests, [])
+  t.match(besideOthers('n3', catalog('docker'), SOCKET), [{ id: 'docker-off:n3', seen: /unlike n1/ }])
+  t.same(besideOthers('n3', catalog('file'), SOCKET), [])
+  t.same(besideOthers('n3', catalog('docker'), `${SOCKET}.none`), [])
+  t.same(calls, [])
 })

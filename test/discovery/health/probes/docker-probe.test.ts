@@ -1,27 +1,17 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import t, { type Test } from 'tap'
+import { createServer } from 'node:http'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { probeDocker } from '../../../../discovery/health/probes/docker-probe.ts'
 import { ProbeTimeoutError } from '../../../../discovery/health/probes/probe.ts'
-import { EngineServer } from '../../../providers/docker/engine/engine-server.ts'
+import { LocalEngine } from '../../../world/local-engine.ts'
+import { SOCKET } from '../../../world/programs/docker/daemon.ts'
+import { t } from '../../../world/tap.ts'
 
-async function engine(t: Test) {
-  const server = new EngineServer('docker 29')
-  // The path of a socket is short.
-  const folder = await mkdtemp(join(tmpdir(), 'probe-'))
-  const path = join(folder, 'engine.sock')
-  await server.listen(path)
-  t.teardown(async () => {
-    await server.close()
-    await rm(folder, { recursive: true })
-  })
-  server.containers.set('web', {})
-  const run = (container: string, { signal = new AbortController().signal, outputMax = 4096 } = {}) => {
-    const kind = { type: 'docker' as const, container, shell: '', args: ['true'] }
-    return probeDocker(kind, path, { signal, timeoutMs: 5_000, outputMax })
-  }
-  return { server, path, run }
+function run(
+  container: string,
+  { signal = new AbortController().signal, outputMax = 4096, path = SOCKET } = {},
+) {
+  const kind = { type: 'docker' as const, container, shell: '', args: ['check'] }
+  return probeDocker(kind, path, { signal, timeoutMs: 5_000, outputMax })
 }
 
 /** A frame of the stream: 1 = output, 2 = error output. */
@@ -32,52 +22,50 @@ function frame(stream: number, text: string): Buffer {
 }
 
 t.test('a check asks the engine it was given, whatever DOCKER_HOST says', async (t) => {
-  const { run } = await engine(t)
-  const { DOCKER_HOST } = process.env
+  await LocalEngine.start()
   process.env.DOCKER_HOST = 'tcp://127.0.0.1:1'
-  t.teardown(() => {
-    if (DOCKER_HOST === undefined) delete process.env.DOCKER_HOST
-    else process.env.DOCKER_HOST = DOCKER_HOST
-  })
   t.match(await run('gone'), { status: 'critical', output: /No such container/ })
   t.equal(process.env.DOCKER_HOST, 'tcp://127.0.0.1:1', 'and leaves it as it is')
 })
 
-t.test('the exit code decides, and the output comes without its frames, however it was cut', async (t) => {
-  const { server, run } = await engine(t)
-  const bytes = Buffer.concat([frame(1, 'out ü\n'), frame(2, ''), frame(2, 'err\n')])
-  for (const [exitCode, status] of [
-    [0, 'passing'],
-    [1, 'warning'],
-    [2, 'critical'],
-  ] as const) {
-    for (const size of [1, 7, bytes.length]) {
-      const chunks = Array.from({ length: Math.ceil(bytes.length / size) }, (_, i) =>
-        bytes.subarray(i * size, (i + 1) * size),
-      )
-      server.exec = { chunks, exitCode }
-      t.same(await run('web'), { status, output: 'out ü\nerr\n' })
-    }
+t.test('the exit code decides, and of a long output the end is kept', async (t) => {
+  const local = await LocalEngine.start()
+  await local.run('web')
+  for (const [code, status] of ['passing', 'warning', 'critical'].entries()) {
+    local.check = { code, out: 'out ü\n' }
+    t.same(await run('web'), { status, output: 'out ü\n' })
   }
-  server.exec = { chunks: [frame(1, 'x'.repeat(100_000)), frame(1, 'end')], exitCode: 0 }
+  local.check.out = `${'x'.repeat(100_000)}end`
   t.match((await run('web', { outputMax: 200 })).output, /^Captured \d+ of 100003 bytes\n\.\.\.\nx+end$/)
-  server.exec = { chunks: [Buffer.from('no frames at all')], exitCode: 0 }
-  t.match(await run('web'), { status: 'critical', output: /no output of a program/ })
+})
+
+t.test('the output comes without its frames, however it was cut', async (t) => {
+  let [bytes, size] = [Buffer.concat([frame(1, 'out ü\n'), frame(2, ''), frame(2, 'err\n')]), 0]
+  const path = '/run/cutting.sock'
+  createServer(async ({ url }, response) => {
+    if (!url.endsWith('/start')) return response.end('{"Id":"e1","ExitCode":0}')
+    for (let at = 0; at < bytes.length; at += size, await sleep(5))
+      response.write(bytes.subarray(at, at + size))
+    response.end()
+  }).listen(path)
+  for (size of [1, 7, bytes.length])
+    t.same(await run('web', { path }), { status: 'passing', output: 'out ü\nerr\n' })
+  bytes = Buffer.from('no frames at all')
+  t.match(await run('web', { path }), { status: 'critical', output: /no output of a program/ })
 })
 
 t.test('an engine that refuses, is silent or is not there', async (t) => {
-  const { server, path, run } = await engine(t)
-  server.refused.set('/exec/e1/start', 409)
+  const local = await LocalEngine.start()
+  await local.run('web')
+  const mend = local.docker.fail(/exec.*start$/, 'not for you', 409)
   t.match(await run('web'), {
     status: 'critical',
     output: 'cannot run the check in container web: not for you',
   })
-  server.refused.clear()
-  server.silent.add('/exec/e1/json')
+  mend()
   const stop = new AbortController()
-  const running = run('web', { signal: stop.signal })
-  setTimeout(() => stop.abort(new ProbeTimeoutError(50)), 50)
-  t.match(await running, { status: 'critical', output: 'Timed out (50ms) running check' })
-  await server.close()
-  t.match(await run('web'), { status: 'critical', output: `no Docker engine answers at ${path}: ` })
+  local.docker.before(/exec.*json$/, () => new Promise(() => stop.abort(new ProbeTimeoutError(50))))
+  t.match(await run('web', stop), { status: 'critical', output: 'Timed out (50ms) running check' })
+  local.docker.crash()
+  t.match(await run('web'), { status: 'critical', output: `no Docker engine answers at ${SOCKET}: ` })
 })

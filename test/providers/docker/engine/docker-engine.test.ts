@@ -1,30 +1,43 @@
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { createServer, type RequestListener } from 'node:http'
+import { createServer, type RequestListener, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { networkInterfaces, tmpdir } from 'node:os'
-import { join } from 'node:path'
-import t, { type Test } from 'tap'
+import { networkInterfaces } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
+import real, { type Test } from 'tap'
 import { dockerFindings } from '../../../../agent/features/docker/findings.ts'
 import { agree, DockerEngine } from '../../../../providers/docker/engine/docker-engine.ts'
 import type { EngineEvent } from '../../../../providers/docker/engine/events.ts'
-import { until } from '../../../until.ts'
-import { inspection } from '../fixtures.ts'
-import { DIALECTS, type Dialect, EngineServer } from './engine-server.ts'
+import { LocalEngine } from '../../../world/local-engine.ts'
+import { SOCKET } from '../../../world/programs/docker/daemon.ts'
+import { t } from '../../../world/tap.ts'
 
 const never = new AbortController().signal
+const FOREVER = new Promise(() => {})
+/** The product, its release, the range of its API, and the version that the client must choose. */
+const RELEASES = [
+  ['docker', '29.5.0', '1.40', '1.54', '1.53'],
+  ['docker', '29.0.1', '1.44', '1.52', '1.52'],
+  ['docker', '28.0.0', '1.24', '1.48', '1.48'],
+  ['docker', '20.10.24', '1.12', '1.41', '1.41'],
+  ['podman', '4.3.1', '1.24', '1.41', '1.41'],
+]
 
-async function pair(t: Test, dialect: Dialect) {
-  const server = new EngineServer(dialect)
-  // The path of a socket is short.
-  const folder = await mkdtemp(join(tmpdir(), 'engine-'))
-  const path = join(folder, 'engine.sock')
-  await server.listen(path)
-  t.teardown(async () => {
-    await server.close()
-    await rm(folder, { recursive: true })
-  })
-  return { server, path, engine: new DockerEngine({ address: { kind: 'unix', path } }) }
+/** A proxy in front of the engine that lets only these paths through. With `version` it answers the question for that itself. */
+function behindProxy(allowed: RegExp, version?: { MinAPIVersion: string; ApiVersion: string }) {
+  const requests: string[] = []
+  createServer((asked, answer) => {
+    const { method, url: path } = asked
+    const spoken = /^\/v([\d.]+)/.exec(path)?.[1]
+    requests.push(`${method} ${path}`)
+    if (!allowed.test(path)) answer.writeHead(403).end('Forbidden\n')
+    else if (spoken < version?.MinAPIVersion || spoken > version?.ApiVersion) answer.writeHead(400).end()
+    else if (version && path.endsWith('/version')) answer.end(JSON.stringify(version))
+    else
+      asked.pipe(
+        request({ socketPath: SOCKET, method, path }, (got) => got.pipe(answer.writeHead(got.statusCode))),
+      )
+  }).listen('/run/proxy.sock')
+  return { requests, engine: new DockerEngine({ address: { kind: 'unix', path: '/run/proxy.sock' } }) }
 }
 
 /** An engine on a port of loopback. `answer` gets each request but the one for the version. */
@@ -42,43 +55,38 @@ async function overTcp(t: Test, answer: RequestListener, { host = '127.0.0.1', t
   return { port, engine: new DockerEngine({ address: { kind: 'tcp', host, port }, timeoutMs }) }
 }
 
-for (const [dialect, { api: newest, version, product }] of Object.entries(DIALECTS)) {
-  const api = dialect === 'docker 29.5' ? '1.53' : newest
-  t.test(`${dialect}: works behind a proxy that allows only paths with a version`, async (t) => {
-    const { server, engine } = await pair(t, dialect as Dialect)
-    server.allowed = /^\/v1\.\d\d\/(version|events|containers\/.*)$/
-    server.containers.set('c1', inspection({}))
-    t.has(await engine.connect(never), { version, apiVersion: api })
-    t.strictSame(await engine.list(never), ['c1'])
-  })
+for (const [product, Version, MinAPIVersion, ApiVersion, apiVersion] of RELEASES)
+  for (const [where, allowed] of [
+    ['directly', /^/],
+    ['behind a proxy that allows only paths with a version', /^\/v1\./],
+  ])
+    t.test(`${product} ${Version}: agrees on a version ${where}`, async (t) => {
+      const { id } = await (await LocalEngine.start()).run('web')
+      const Components = [{ Name: product === 'podman' ? 'Podman Engine' : 'Engine' }]
+      const { engine, requests } = behindProxy(allowed, { Version, MinAPIVersion, ApiVersion, Components })
+      t.same(await engine.connect(never), { product, version: Version, apiVersion })
+      t.strictSame(await engine.list(never), [id])
+      t.match(requests.at(-1), `GET /v${apiVersion}/containers/json`)
+    })
 
-  t.test(`${dialect}: agrees on a version, lists, inspects, restarts`, async (t) => {
-    const { server, engine } = await pair(t, dialect as Dialect)
-    server.containers.set('c1', inspection({ health: 'healthy' }))
-    const name = product === 'Engine' ? 'docker' : 'podman'
-    t.same(await engine.connect(never), { product: name, version, apiVersion: api })
-    t.same(await engine.list(never), ['c1'])
-    t.match(await engine.inspect('c1', never), { id: 'c1', name: 'web', health: { status: 'healthy' } })
-    t.equal(await engine.inspect('gone', never), null)
-    await engine.restart('c1', never)
-    await engine.start('c1', never)
-    await engine.stop('c1', 7, never)
-    await engine.stop('c1', null, never)
-    t.same(server.requests.slice(-3), [
-      `POST /v${api}/containers/c1/start`,
-      `POST /v${api}/containers/c1/stop?t=7`,
-      `POST /v${api}/containers/c1/stop`,
-    ])
-    server.refused.set('/containers/c1/stop', 304)
-    await engine.stop('c1', null, never)
-    server.refused.set('/containers/c1/start', 500)
-    await t.rejects(engine.start('c1', never), { code: 'DKR_REFUSED' })
-    t.ok(
-      server.requests.slice(1).every((request) => request.includes(` /v${api}/`)),
-      'with the version',
-    )
-  })
-}
+t.test('it lists, inspects, restarts, starts and stops', async (t) => {
+  const local = await LocalEngine.start()
+  const { id } = await local.run('web')
+  const { engine, requests } = behindProxy(/^/)
+  t.match(await engine.inspect(id, never), { id, name: 'web', state: 'running' })
+  t.equal(await engine.inspect('gone', never), null)
+  await engine.restart('web', never)
+  await engine.start('web', never)
+  await engine.stop('web', 7, never)
+  await engine.stop('web', null, never)
+  t.same(
+    requests.slice(-4),
+    ['restart', 'start', 'stop?t=7', 'stop'].map((verb) => `POST /v1.41/containers/web/${verb}`),
+  )
+  t.same(await engine.list(never), [id], 'also what is stopped')
+  local.docker.fail(/start$/)
+  await t.rejects(engine.start('web', never), { code: 'DKR_REFUSED' })
+})
 
 t.test('a version both sides speak, or a sentence about why there is none', async (t) => {
   t.equal(agree({ ApiVersion: '1.99', MinAPIVersion: '1.44' }).apiVersion, '1.53')
@@ -90,108 +98,92 @@ t.test('a version both sides speak, or a sentence about why there is none', asyn
 })
 
 t.test('a proxy that keeps the version for itself is asked without one', async (t) => {
-  const { server, engine } = await pair(t, 'docker 29')
-  server.refused.set('/version', 403)
+  await LocalEngine.start()
+  const { engine, requests } = behindProxy(/containers/)
   t.match(await engine.connect(never), { apiVersion: '' })
   t.same(await engine.list(never), [])
-  t.match(server.requests.at(-1), /^GET \/containers\/json/)
+  t.match(requests.at(-1), /^GET \/containers\/json/)
 })
 
 t.test('a proxy that refuses a request is not blamed on the group docker', async (t) => {
-  const { server, engine } = await pair(t, 'docker 29')
-  server.allowed = /version$/
+  await LocalEngine.start()
+  const { engine } = behindProxy(/version$/)
   const error = await engine.list(never).catch((error) => error)
+  t.match(error, { code: 'DKR_FILTERED', message: 'does not allow GET /v1.41/containers/json: Forbidden' })
   t.match(dockerFindings('n1', { error, containers: [] })[0], {
     code: 'docker-forbidden',
-    seen: 'GET /v1.52/containers/json: Forbidden',
+    seen: 'GET /v1.41/containers/json: Forbidden',
     remedy: /^Allow this request in the proxy/,
   })
 })
 
 t.test('the environment of the docker command changes nothing', async (t) => {
-  const before = { ...process.env }
-  t.teardown(() => {
-    process.env = before
-  })
+  await LocalEngine.start()
   for (const env of [
     { DOCKER_HOST: 'tcp://127.0.0.1:1' },
     { DOCKER_HOST: 'tcp://127.0.0.1:2376', DOCKER_TLS_VERIFY: '1', DOCKER_CERT_PATH: '/nonexistent' },
     { DOCKER_HOST: 'ssh://127.0.0.1', DOCKER_CLIENT_TIMEOUT: '1' },
     { DOCKER_HOST: 'no address:x' },
   ]) {
-    process.env = { ...before, ...env }
-    const { engine } = await pair(t, 'docker 29')
-    t.match(await engine.connect(never), { apiVersion: '1.52' }, env.DOCKER_HOST)
+    Object.assign(process.env, env)
+    const engine = new DockerEngine({ address: { kind: 'unix', path: SOCKET } })
+    t.match(await engine.connect(never), { apiVersion: '1.41' }, env.DOCKER_HOST)
   }
 })
 
 t.test('events come whole, and the end of the stream is told', async (t) => {
-  const { server, engine } = await pair(t, 'podman 4.3')
-  const events: EngineEvent[] = []
-  const stream = await engine.events((event) => {
-    events.push(event)
-  }, never)
-  t.equal(server.listeners, 1, 'it is open when the promise resolves')
-  const line = (id: string, Action: string) =>
-    `${JSON.stringify({ Type: 'container', Action, Actor: { ID: id, Attributes: { name: 'ü' } } })}\n`
+  const line = (ID: string, Action: string) =>
+    `${JSON.stringify({ Type: 'container', Action, Actor: { ID, Attributes: { name: 'ü' } } })}\n`
   const bytes = Buffer.from(line('a', 'start') + line('b', 'died'))
   const cut = bytes.indexOf('ü') + 1
-  server.send(bytes.subarray(0, cut))
-  server.send(bytes.subarray(cut))
-  await until(() => events.length >= 2)
+  const { engine } = await overTcp(t, async ({ url }, response) => {
+    t.match(url, encodeURIComponent('{"type":["container","network"]}'))
+    response.write(bytes.subarray(0, cut))
+    response.end(await sleep(10, bytes.subarray(cut)))
+  })
+  const events: EngineEvent[] = []
+  const stream = await engine.events((event) => events.push(event), never)
+  t.match(await stream.ended, { code: 'DKR_STREAM_ENDED' })
   t.match(events, [
     { container: 'a', action: 'start' },
     { container: 'b', action: 'die' },
   ])
-  server.endStreams()
-  t.match(await stream.ended, { code: 'DKR_STREAM_ENDED' })
-  t.ok(
-    server.requests.some((request) =>
-      request.includes(encodeURIComponent('{"type":["container","network"]}')),
-    ),
-  )
 })
 
-t.test('closing the stream ends it', async (t) => {
-  const { engine } = await pair(t, 'docker 20.10')
-  const stream = await engine.events(() => {}, never)
+t.test('the stream is open when its promise resolves, and closing ends it', async (t) => {
+  const local = await LocalEngine.start()
+  local.docker.before(/events/, () => sleep(1000))
+  const actions: string[] = []
+  const stream = await local.engine.events(({ action }) => actions.push(action), never)
+  await local.run('web')
+  await sleep(10)
+  t.ok(actions.includes('start'))
   stream.close()
   t.match(await stream.ended, { code: 'DKR_STREAM_ENDED' })
 })
 
 t.test('failures say what to do', async (t) => {
-  const { server, path, engine } = await pair(t, 'docker 29')
-  const impatient = new DockerEngine({ address: { kind: 'unix', path }, timeoutMs: 200 })
-  server.refused.set('/containers/json', 403)
-  await t.rejects(engine.list(never), {
-    code: 'DKR_FILTERED',
-    message: 'does not allow GET /v1.52/containers/json: not for you',
-  })
-  server.refused.set('/containers/json', 500)
+  const { docker, engine } = await LocalEngine.start()
+  docker.fail(/json$/, 'not for you')
   await t.rejects(engine.list(never), { code: 'DKR_REFUSED', message: /not for you/ })
-  server.refused.clear()
-  server.silent.add('/containers/json')
-  await t.rejects(impatient.list(never), { code: 'DKR_TIMEOUT' })
-  server.silent.add('/events')
-  await t.rejects(
-    impatient.events(() => {}, never),
-    { code: 'DKR_TIMEOUT' },
-  )
+  docker.hang()
+  const timeout = { code: 'DKR_TIMEOUT' }
+  await t.rejects(engine.list(never), timeout)
+  await t.rejects(engine.events(Boolean, never), timeout)
+  await t.rejects(engine.connect(never), timeout)
   const aborted = AbortSignal.abort(new Error('stop'))
   await t.rejects(engine.list(aborted), { message: 'stop' })
-  const nobody = new DockerEngine({ address: { kind: 'unix', path: `${path}.no` } })
+  const nobody = new DockerEngine({ address: { kind: 'unix', path: `${SOCKET}.no` } })
   await t.rejects(nobody.connect(aborted), { message: 'stop' })
   await t.rejects(nobody.connect(never), {
     code: 'DKR_UNREACHABLE',
-    message: /engine\.sock\.no does not answer/,
+    message: /docker\.sock\.no does not answer/,
   })
 })
 
 t.test('a stop and a restart wait for the time of their container', async (t) => {
-  const { server, path } = await pair(t, 'docker 29')
-  const engine = new DockerEngine({ address: { kind: 'unix', path }, timeoutMs: 25 })
-  await until(() => engine.connect(never), { why: 'it connects' })
-  server.silent.add('/containers/c1/stop').add('/containers/c1/restart')
+  const { docker, engine } = await LocalEngine.start()
+  docker.before(/^POST/, () => FOREVER)
   const abort = new AbortController()
   const patient = Promise.allSettled([
     engine.stop('c1', null, abort.signal, 60_000),
@@ -210,7 +202,7 @@ for (const [host, name, skip] of [
   ['127.0.0.1', '127.0.0.1', false],
   ['::1', '[::1]', !hasIpv6 && 'needs IPv6 on loopback'],
 ] as const) {
-  t.test(`a proxy at ${name} gets each request on a connection of its own`, { skip }, async (t) => {
+  real.test(`a proxy at ${name} gets each request on a connection of its own`, { skip }, async (t) => {
     const seen: string[] = []
     const answer: RequestListener = ({ url, headers }, response) => {
       seen.push(`${headers.host} ${headers.connection} ${url}`)
@@ -253,11 +245,4 @@ t.test('an answer that stalls runs into the time limit, and one that breaks off 
   await t.rejects(stalls.engine.list(never), { code: 'DKR_TIMEOUT' })
   const breaks = await overTcp(t, ({ socket }, response) => response.write('[', () => socket.destroy()))
   await t.rejects(breaks.engine.list(never), { code: 'DKR_UNREACHABLE' })
-})
-
-t.test('the time limit also holds for the question about the version', async (t) => {
-  const { server, path } = await pair(t, 'docker 29')
-  server.silent.add('/version')
-  const engine = new DockerEngine({ address: { kind: 'unix', path }, timeoutMs: 200 })
-  await t.rejects(engine.connect(never), { code: 'DKR_TIMEOUT' })
 })

@@ -6,7 +6,7 @@ import type { ContainerFate } from '../../../../providers/docker/source.ts'
 import { memoryLog } from '../../../discovery/health/fixtures.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { fc } from '../../../fast-check.ts'
-import { container, FakeEngine, type InspectionParts, OPTIONS } from '../fixtures.ts'
+import { container, type InspectionParts, OPTIONS } from '../fixtures.ts'
 
 const LABELS = { 'constellation.enable': 'true', 'constellation.restart': 'on-unhealthy' }
 const SICK: InspectionParts = { id: 'a', health: 'unhealthy', labels: LABELS }
@@ -22,7 +22,8 @@ function fate(parts: InspectionParts, stopping = false): ContainerFate {
 
 async function restarter(t: Test, options: { ownContainer?: string } = {}) {
   const timers = new FakeTimers()
-  const engine = new FakeEngine()
+  const restarted: string[] = []
+  const engine = { restarted, restart: async (id: string) => void restarted.push(id), stop: async () => {} }
   const state = {
     fates: [] as ContainerFate[],
     connected: true,
@@ -90,9 +91,9 @@ t.test('an unhealthy container that asks for it is restarted', async (t) => {
 
 t.test('a container of a project is only stopped, since its runner must decide on every start', async (t) => {
   const { show, engine } = await restarter(t)
+  const stops = t.capture(engine, 'stop', engine.stop)
   await show(fate({ ...SICK, labels: { ...LABELS, 'constellation.project': 'shop' } }))
-  t.same([engine.restarted, engine.calls.length], [[], 1])
-  t.match(engine.calls[0], /^stop/)
+  t.same([engine.restarted, stops().length], [[], 1])
 })
 
 t.test('what is not to be touched is not', async (t) => {
@@ -158,11 +159,11 @@ t.test('one that recovered while the cluster was asked is left alone', async (t)
 
 t.test('a restart the engine refuses counts, and is told', async (t) => {
   const { show, engine, events, pass } = await restarter(t)
-  engine.down = new Error('not allowed')
+  const restarts = t.capture(engine, 'restart', () => Promise.reject(new Error('not allowed')))
   await show(fate(SICK))
   await pass(5_000)
   t.same(events, ['container-restart-failed web: not allowed'])
-  t.equal(engine.calls.length, 1)
+  t.equal(restarts().length, 1)
 })
 
 t.test('no history allows more restarts in a window than its budget', async () => {

@@ -1,6 +1,4 @@
-import { symlinkSync } from 'node:fs'
-import { join } from 'node:path'
-import t from 'tap'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { manifestReader } from '../../../../providers/projects/backups/manifest.ts'
 import type { RestoreAttempt } from '../../../../providers/projects/backups/restore/attempt.ts'
 import { layoutOf } from '../../../../providers/projects/backups/restore/layout.ts'
@@ -12,35 +10,40 @@ import { usualPlace } from '../../../../providers/projects/data/places.ts'
 import { pathInPool } from '../../../../providers/projects/data/standby/layout.ts'
 import type { Move, Project } from '../../../../providers/projects/model/project.ts'
 import { safety } from '../../../safety.ts'
-import { until } from '../../../until.ts'
+import { LocalEngine } from '../../../world/local-engine.ts'
+import { t } from '../../../world/tap.ts'
 import { projectOf, shapeOf } from '../data/records.ts'
-import { ModelDisk, nameOf } from './model-disk.ts'
+import { DATA_DIR, nameOf, RestoringHost } from './restoring-host.ts'
 
 const { signal } = new AbortController()
-const SHAPE = await shapeOf({ web: ['db:/db', 'cache:/cache', './up:/up', '/shop-media:/media'] })
-const PLACES = Object.fromEntries(SHAPE.data.map((item) => [item.key, usualPlace('shop', item, '/projects')]))
+/** A sweep ends within this time, and is not repeated before. */
+const SWEEP_MS = 4000
+const SHAPE = await shapeOf({ web: ['db:/db', 'cache:/cache', './up:/up', '/srv/media:/media'] })
+const PLACES = Object.fromEntries(SHAPE.data.map((item) => [item.key, usualPlace('shop', item, DATA_DIR)]))
 const MOVE: Move = { id: 'r', from: 'n1', to: 'n1', step: 'preparing', sinceMs: 0 }
 const RESTORING = projectOf('shop', SHAPE, {
   current: 1,
   homes: [{ node: 'n1', places: PLACES }],
   move: MOVE,
 })
-const OLD = { shop_db: 'old', shop_cache: 'old', '/projects/shop/up': 'old', '/shop-media': 'old' }
+const OLD = { shop_db: 'old', shop_cache: 'old', '/srv/projects/shop/up': 'old', '/srv/media': 'old' }
 const RESTORED = {
   ...OLD,
   shop_db_r: 'new',
-  '/projects/shop.r/up': 'new',
-  '/shop-media': 'new',
-  '/shop-media.kept': 'old',
+  '/srv/projects/shop.r/up': 'new',
+  '/srv/media': 'new',
+  '/srv/media.replaced-r': 'old',
 }
 
-function usedDisk(): ModelDisk {
-  const disk = new ModelDisk()
-  for (const place of Object.values(PLACES)) disk.write(place, 'old')
+/** Returns a host that has only the old data. */
+async function usedDisk(local?: LocalEngine): Promise<RestoringHost> {
+  const disk = new RestoringHost(local ?? (await LocalEngine.start()))
+  await disk.clear()
+  for (const place of Object.values(PLACES)) await disk.write(place, 'old')
   return disk
 }
 
-function layoutOn({ host }: ModelDisk, shape = SHAPE, move = MOVE) {
+function layoutOn({ host }: RestoringHost, shape = SHAPE, move = MOVE) {
   const { items } = selectionOf(shape, localKeysOf(shape, undefined), { dumps: [], excludes: ['cache'] })
   return layoutOf(
     { host, project: RESTORING, move, signal } as RestoreAttempt,
@@ -50,41 +53,53 @@ function layoutOn({ host }: ModelDisk, shape = SHAPE, move = MOVE) {
 }
 
 /** Writes a backup to the disk, and returns the record after the switch. */
-async function write(disk: ModelDisk): Promise<Project> {
+async function write(disk: RestoringHost): Promise<Project> {
   const { mark, parts } = await layoutOn(disk)
   await new PendingRestores(disk.host).write(mark, signal, async () => {
-    for (const { place } of parts) disk.write(place, 'new')
+    for (const { place } of parts) await disk.write(place, 'new')
   })
   return { ...RESTORING, move: null, homes: [{ node: 'n1', places: mark.places, restoredBy: 'r' }] }
 }
 
 /** Starts the agent again, and lets it sweep once. */
-async function sweep(disk: ModelDisk): Promise<void> {
+async function sweep(disk: RestoringHost): Promise<void> {
   const pending = new PendingRestores(disk.host)
   pending.start()
+  await sleep(SWEEP_MS)
   await pending.stop()
 }
 
-const pendingOn = async ({ host }: ModelDisk) => (await host.marks.read(RESTORE_MARKS, signal)).restores
+const pendingOn = async ({ host }: RestoringHost) => (await host.marks.read(RESTORE_MARKS, signal)).restores
 
 t.test('a restore writes to no place that is in use', async (t) => {
-  const written = async (...given: Parameters<typeof layoutOn>) =>
-    Object.values((await layoutOn(...given)).written)
+  const disk = await usedDisk()
+  const written = async (...given) =>
+    Object.values((await layoutOn(disk, ...given)).written)
       .map(nameOf)
       .sort()
-  const usual = ['/projects/shop.r/up', '/shop-media.staged', 'shop_db_r']
-  const apart = ['/projects/shop.r/_paths/shop-media', '/projects/shop.r/up', 'shop_cache_r', 'shop_db_r']
-  t.same(await written(usedDisk()), usual, 'an excluded volume stays')
-  t.same(await written(new ModelDisk()), [...usual, 'shop_cache_r'].sort(), 'or begins empty')
-  t.same(await written(new ModelDisk(), { ...SHAPE, isolation: 'copy' }), apart, 'a copy has its own binds')
-  t.same(await written(usedDisk(), SHAPE, { ...MOVE, kind: 'restore' }), apart, 'and so has a pool')
-  const nested = await shapeOf({ web: ['/shop-media:/a', '/shop-media/db:/b'] })
-  t.same(await written(usedDisk(), nested), ['/shop-media.staged', '/shop-media.staged/db'])
+  const usual = ['/srv/media.restore-r', '/srv/projects/shop.r/up', 'shop_db_r']
+  const apart = [
+    '/srv/projects/shop.r/_paths/srv/media',
+    '/srv/projects/shop.r/up',
+    'shop_cache_r',
+    'shop_db_r',
+  ]
+  t.same(await written(), usual, 'an excluded volume stays')
+  t.same(await written(SHAPE, { ...MOVE, kind: 'restore' }), apart, 'a pool has its own binds')
+  const nested = await shapeOf({ web: ['/srv/media:/a', '/srv/media/db:/b'] })
+  t.same(await written(nested), ['/srv/media.restore-r', '/srv/media.restore-r/db'])
   t.has(
-    (await layoutOn(usedDisk(), nested)).mark,
+    (await layoutOn(disk, nested)).mark,
     { places: PLACES, replaced: {} },
     'the data of a later version stay',
   )
+  await disk.clear()
+  t.same(
+    await written(),
+    [...usual, 'shop_cache_r'].sort(),
+    'an excluded volume that is missing begins empty',
+  )
+  t.same(await written({ ...SHAPE, isolation: 'copy' }), apart, 'a copy has its own binds')
 })
 
 t.test('the last line offers no deletion of data that have excluded files', async (t) => {
@@ -111,6 +126,7 @@ t.test('the last line offers no deletion of data that have excluded files', asyn
 })
 
 t.test('all keys of a volume get the restored data', async (t) => {
+  const { host } = await usedDisk()
   const placesAfter = async (shape, present, saved = shape.data.map(({ key }) => ({ key }))) => {
     const project = { ...RESTORING, homes: [{ node: 'n1', places: present }] }
     const items = saved.map((item) => ({
@@ -119,11 +135,7 @@ t.test('all keys of a volume get the restored data', async (t) => {
       isExcluded: false,
       ...item,
     }))
-    const { mark, parts } = await layoutOf(
-      { host: usedDisk().host, project, move: MOVE, signal },
-      items,
-      shape,
-    )
+    const { mark, parts } = await layoutOf({ host, project, move: MOVE, signal }, items, shape)
     return [parts.length, ...new Set(Object.values(mark.places).map(nameOf))]
   }
   const [db, pg] = await Promise.all([
@@ -148,7 +160,7 @@ t.test('all keys of a volume get the restored data', async (t) => {
 })
 
 t.test('a restore after a removal keeps what the backup lacks', async (t) => {
-  const { host } = usedDisk()
+  const { host } = await usedDisk()
   await host.marks.write(
     'shop',
     'used',
@@ -174,59 +186,53 @@ t.test('a manifest is read once, but never without its password', async (t) => {
   t.same(asked, ['a 1', 'b 1', 'b 2'])
 })
 
-t.test('an agent that dies at any change', async (t) => {
-  // The disk is in memory, and a real sync takes seconds on a busy machine.
-  const [{ PATH }, folder] = [process.env, t.testdir()]
-  symlinkSync('/bin/true', join(folder, 'sync'))
-  process.env.PATH = folder
-  t.teardown(() => void Object.assign(process.env, { PATH }))
-
-  /** Runs `work` with a death at each of its changes in turn, and yields the disk after each. */
-  async function* deathsIn(work: (disk: ModelDisk, changes: number) => Promise<unknown>) {
-    for (let changes = 0, hasDied = true; hasDied; changes++) {
-      const disk = usedDisk()
-      await work(disk, changes).catch((error) => disk.changesLeft < 0 || Promise.reject(error))
-      hasDied = disk.changesLeft < 0
-      yield Object.assign(disk, { changesLeft: Infinity })
-    }
+/** Runs `work` with a death at each of its changes in turn, and yields the host after each. */
+async function* deathsIn(work: (disk: RestoringHost, changesLeft: number) => Promise<unknown>) {
+  const local = await LocalEngine.start()
+  for (let changes = 0, hasDied = true; hasDied; changes++) {
+    const disk = await usedDisk(local)
+    await work(disk, changes).catch((error) => disk.changesLeft < 0 || Promise.reject(error))
+    hasDied = disk.changesLeft < 0
+    yield Object.assign(disk, { changesLeft: Infinity })
   }
-  const switched = await write(usedDisk())
-  const complete = ({ host }: ModelDisk) => new PendingRestores(host).complete(switched, signal)
-  const completing = (disk: ModelDisk, changesLeft: number) =>
-    write(disk).then(() => complete(Object.assign(disk, { changesLeft })))
+}
 
-  await t.test('leaves nothing of a restore that has ended before its switch', async (t) => {
-    for await (const disk of deathsIn((each, changesLeft) =>
-      write(Object.assign(each, { changesLeft })).then(() => sweep(each)),
-    )) {
-      await sweep(disk)
-      t.same([Object.fromEntries(disk.data), await pendingOn(disk)], [OLD, []])
-    }
-  })
+let switched: Project
+const complete = ({ host }: RestoringHost) => new PendingRestores(host).complete(switched, signal)
 
-  await t.test('completes a switch, and keeps the replaced data', async (t) => {
-    for await (const disk of deathsIn(completing)) {
-      disk.onRefresh = () => disk.projects.set('shop', switched)
-      await sweep(disk)
-      await complete(disk)
-      t.same(
-        [Object.fromEntries(disk.data), await pendingOn(disk)],
-        [RESTORED, []],
-        safety('old and new data are whole'),
-      )
-      const { used, left } = await disk.host.marks.read('shop', signal)
-      t.same(used?.places, switched.homes[0]?.places)
-      t.same(left.flatMap(({ places }) => Object.keys(places)).sort(), ['folder:up', 'volume:db'])
-    }
-  })
+async function completing(disk: RestoringHost, changesLeft: number): Promise<void> {
+  switched = await write(disk)
+  await complete(Object.assign(disk, { changesLeft }))
+}
 
-  await t.test('leaves no mix of old and new data to the deploy after a removal', async (t) => {
-    for await (const disk of deathsIn(completing)) {
-      const pending = new PendingRestores(disk.host)
-      pending.start()
-      await until(async () => (await pendingOn(disk)).length === 0).finally(() => pending.stop())
-      const { used } = await disk.host.marks.read('shop', signal)
-      t.equal(disk.data.get(nameOf((used?.places ?? PLACES)['volume:db'])), disk.data.get('/shop-media'))
-    }
-  })
+t.test('an agent that dies at any change leaves nothing of a restore before its switch', async (t) => {
+  for await (const disk of deathsIn((each, changesLeft) =>
+    write(Object.assign(each, { changesLeft })).then(() => sweep(each)),
+  )) {
+    await sweep(disk)
+    t.same([disk.words, await pendingOn(disk)], [OLD, []])
+  }
+})
+
+t.test('an agent that dies at any change completes a switch, and keeps the replaced data', async (t) => {
+  for await (const disk of deathsIn(completing)) {
+    disk.onRefresh = () => disk.projects.set('shop', switched)
+    await sweep(disk)
+    await complete(disk)
+    t.same([disk.words, await pendingOn(disk)], [RESTORED, []], safety('old and new data are whole'))
+    const { used, left } = await disk.host.marks.read('shop', signal)
+    t.same(used?.places, switched.homes[0]?.places)
+    t.same(left.flatMap(({ places }) => Object.keys(places)).sort(), ['folder:up', 'volume:db'])
+  }
+})
+
+t.test('an agent that dies at any change leaves no mix of data to the deploy after a removal', async (t) => {
+  for await (const disk of deathsIn(completing)) {
+    await sweep(disk)
+    const { used } = await disk.host.marks.read('shop', signal)
+    t.same(
+      [await pendingOn(disk), disk.words[nameOf((used?.places ?? PLACES)['volume:db'])]],
+      [[], disk.words['/srv/media']],
+    )
+  }
 })

@@ -1,33 +1,35 @@
-import t from 'tap'
-import { DockerRefusal } from '../../../../discovery/health/probes/docker-refusal.ts'
 import { Storage } from '../../../../providers/projects/data/storage.ts'
-import { FakeEngine } from '../../helpers/fake-engine.ts'
+import { LocalEngine } from '../../../world/local-engine.ts'
+import { t } from '../../../world/tap.ts'
 
+const { signal } = new AbortController()
 const PATHS = Array.from({ length: 50 }, (_, index) => `/srv/${index}`)
 const PRESENT = new Set(PATHS.filter((_, index) => index % 10 === 3))
 
-/** An engine that refuses a container for its first missing path. */
-function engineThatSays(messageOf: (path: string) => string): FakeEngine {
-  const engine = new FakeEngine()
-  engine.before = (call) => {
-    const missing = engine.definitions.at(-1)?.HostConfig?.Mounts?.find(({ Source }) => !PRESENT.has(Source))
-    if (call.startsWith('create') && missing) throw new DockerRefusal(400, messageOf(missing.Source), '')
-  }
-  return engine
+async function withFolders(): Promise<LocalEngine> {
+  const local = await LocalEngine.start()
+  for (const path of PRESENT) local.host.makeFolder(path)
+  return local
 }
 
 t.test('many missing paths take one question each, and one container in all', async (t) => {
-  const engine = engineThatSays((path) => `bind source path does not exist: ${path}`)
-  t.same(await new Storage(engine, 'n1').existing(PATHS, new AbortController().signal), PRESENT)
-  t.equal(engine.definitions.length, PATHS.length + 2)
-  t.same(
-    engine.changes.map((each) => each.split(' ')[0]),
-    ['create', 'remove'],
+  const { engine, calls, events } = await withFolders()
+  t.same(await new Storage(engine, 'n1').existing(PATHS, signal), PRESENT)
+  t.equal(
+    calls.filter((call) => call.endsWith('/create')).length,
+    PATHS.length + 4,
+    'two are for the empty image',
   )
+  t.match(events, [/^create/, /^destroy/])
 })
 
 t.test('the answer is the same if the engine does not name the path', async (t) => {
-  const engine = engineThatSays(() => 'bind source path does not exist')
-  t.same(await new Storage(engine, 'n1').existing(PATHS, new AbortController().signal), PRESENT)
-  t.equal(engine.containers.size, 0)
+  const { engine, docker } = await withFolders()
+  const withoutPath = (error) => {
+    for (const each of [error, error.cause]) each.message = each.message.replace(/exist: .*/, 'exist')
+    throw error
+  }
+  const terse = { use: (...args) => engine.use(...args).catch(withoutPath) }
+  t.same(await new Storage(terse, 'n1').existing(PATHS, signal), PRESENT)
+  t.same(docker.containers(), [])
 })

@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream'
 import type Docker from 'dockerode'
 import { stampedLines } from '../../../../providers/docker/engine/log-frames.ts'
+import { after } from '../../../../providers/docker/engine/log-times.ts'
 import { ATTACHED, attachTo } from '../../../../providers/docker/engine/process.ts'
 import { CGROUP_ROOT, killContainers, livingContainers } from '../../../../runtime/container-groups.ts'
 import { until } from '../../../until.ts'
@@ -146,9 +147,16 @@ export const CONTAINERS: Observations = {
       WorkingDir: '/new',
       Hostname: 'own',
     })
+    const stamped = await Array.fromAsync(stampedLines(await logs('stdout=1&timestamps=1')))
+    const last = stamped.at(-1)?.time ?? ''
+    const from = async (time: string) =>
+      outputOf(
+        await logs(`stdout=1&since=${Date.parse(`${time.slice(0, 19)}Z`) / 1000}${time.slice(19, -1)}`),
+      )
     return {
       whole: await outputOf(await logs('stdout=1&stderr=1&follow=1')),
-      stamped: (await Array.fromAsync(stampedLines(await logs('stdout=1&timestamps=1')))).length,
+      stamped: stamped.length,
+      resumed: await from(after(last)),
       future: await outputOf(await logs(`stdout=1&since=${Date.now() / 1000 + 60}`)),
       unlogged,
       attached: [await outputOf(attached.socket), await attached.exitCode()],

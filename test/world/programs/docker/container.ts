@@ -58,6 +58,8 @@ export class Container {
   backoffMs = 0
   isStoppedByHand = false
   isRemoving = false
+  /** The share of a processor that it seems to use while it runs. */
+  load = 0.01
   /** What attached clients have sent to the present or the next run. */
   input = new PassThrough()
   /** Calls wait here while it starts. */

@@ -17,7 +17,7 @@ const HOST_FIELDS = `Binds Mounts VolumesFrom Tmpfs ReadonlyRootfs NetworkMode P
   GroupAdd CgroupParent LogConfig`
 /** The engine stores and shows these, but the world has nothing that they would limit or allow. */
 const HOST_FIELDS_WITHOUT_EFFECT = `CapAdd CapDrop Privileged SecurityOpt UsernsMode CgroupnsMode PidMode IpcMode DeviceCgroupRules Ulimits
-  Memory MemorySwap MemoryReservation NanoCpus CpuShares PidsLimit OomScoreAdj ShmSize Dns DnsSearch DnsOptions Links ConsoleSize`
+  Memory MemorySwap MemoryReservation NanoCpus CpuShares PidsLimit OomScoreAdj ShmSize Dns DnsSearch DnsOptions Links ConsoleSize Sysctls`
 
 /** Fails the scene if a request has a field that the fake does not implement. */
 export function checkFields(world: World, request: Docker.ContainerCreateOptions): void {

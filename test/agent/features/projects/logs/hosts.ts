@@ -1,26 +1,24 @@
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer as createHttpServer, type ServerResponse } from 'node:http'
+import { mkdtempSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Writable } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
 import { pino } from 'pino'
 import { setUpLogs } from '../../../../../agent/features/projects/logs/part.ts'
 import type { RouteSpec } from '../../../../../agent/http/route-table.ts'
-import { DockerEngine } from '../../../../../providers/docker/engine/docker-engine.ts'
-import { timeAt } from '../../../../../providers/docker/engine/log-times.ts'
 import { type Mask, maskOf } from '../../../../../providers/docker/masking/mask.ts'
 import { LABELS } from '../../../../../providers/projects/model/project.ts'
 import type { LogKeeper } from '../../../../../providers/projects/runner/collaborators.ts'
 import { Listeners } from '../../../../../runtime/listeners.ts'
-import { logFrame } from '../../../../providers/docker/engine/log-frame.ts'
+import { LocalEngine } from '../../../../world/local-engine.ts'
+import type { Output } from '../../../../world/programs/docker/output.ts'
 import { harness, listen } from '../../../http/harness.ts'
 
 /** A container, and those who follow its log. */
 export class Writer {
-  readonly lines: { readonly time: string; readonly text: string }[] = []
-  readonly followers = new Set<ServerResponse>()
+  readonly followers = new Set<Writable>()
   readonly container: {
     id: string
     state: string
@@ -28,43 +26,39 @@ export class Writer {
     labels: Record<string, string>
     mask: Mask
   }
-  /** It answers with these lines without end, as fast as they are taken. */
-  flood: string | null = null
-  floodedBytes = 0
+  /** Resolves once the engine has the container. */
+  readonly output: Promise<Output>
 
-  constructor(id: string, labels: Record<string, string>) {
+  constructor({ docker }: LocalEngine, id: string, labels: Record<string, string>, driver: string) {
     this.container = { id, labels, state: 'running', startedAt: 'first', mask: maskOf(['hunter22']) }
+    const definition = { Image: 'idle:1', Cmd: ['idle'], HostConfig: { LogConfig: { Type: driver } } }
+    this.output = docker.ask(`POST /containers/create?name=${id}`, definition).then(async () => {
+      if (this.container.state === 'running') await docker.ask(`POST /containers/${id}/start`)
+      const { output } = docker.container(id)
+      const follow = output.follow.bind(output)
+      output.follow = (kind, client, format) => {
+        this.followers.add(client.once('close', () => this.followers.delete(client)))
+        follow(kind, client, format)
+      }
+      return output
+    })
+    docker.before(new RegExp(`/${id}/logs`), () => this.output)
   }
 
   /** @param ms default: now, and later than its last line */
-  say(text: string, ms = Math.max(Date.now(), Date.parse(this.lines.at(-1)?.time ?? '0') + 1)): this {
-    this.lines.push({ time: timeAt(ms), text })
-    for (const follower of this.followers) follower.write(logFrame(`${timeAt(ms)} ${text}\n`))
+  say(text: string, ms?: number): this {
+    void this.output.then((output) => {
+      const atMs = ms ?? Math.max(Date.now(), (output.log.at(-1)?.atMs ?? 0) + 1)
+      output.print(1, Buffer.from(`${text}\n`))
+      Object.assign(output.log.at(-1), { atMs })
+    })
     return this
-  }
-
-  answer(query: URLSearchParams, response: ServerResponse): void {
-    const since = Number(query.get('since')?.replace(/\..*/, '')) * 1000
-    const from = `${timeAt(since).slice(0, 19)}.${query.get('since')?.split('.')[1] ?? ''}`
-    const tail = query.get('tail') === 'all' ? this.lines.length : Number(query.get('tail'))
-    response.flushHeaders()
-    for (const { time, text } of this.lines.slice(Math.max(0, this.lines.length - tail)))
-      if (time >= from) response.write(logFrame(`${time} ${text}\n`))
-    if (this.flood === null && (query.get('follow') !== 'true' || this.container.state !== 'running'))
-      return void response.end()
-    this.followers.add(response.once('close', () => this.followers.delete(response)))
-    const frame = logFrame(`${timeAt(Date.now())} ${this.flood}\n`)
-    const pour = (): void => {
-      do this.floodedBytes += frame.length
-      while (response.write(frame))
-    }
-    if (this.flood === null) return
-    response.on('drain', pour)
-    pour()
   }
 }
 
-/** A host whose engine speaks HTTP, and whose mesh sockets are TCP connections on loopback. */
+let created = 0
+
+/** A host whose mesh sockets are TCP connections on loopback. All share one engine, and each sees only its own containers. */
 export class LoggingHost {
   readonly name: string
   readonly dataDir = mkdtempSync(join(tmpdir(), 'logs-'))
@@ -78,23 +72,16 @@ export class LoggingHost {
   keeper: LogKeeper | null = null
   part: { start(): Promise<void>; stop(): Promise<void> } | null = null
   isReachable = true
-  #created = 0
   accept: (peer: string, socket: Socket) => void = () => {}
   readonly mesh = createServer((socket) => {
     this.sockets.add(socket.on('error', () => {}).once('close', () => this.sockets.delete(socket)))
     this.accept('n1', socket)
   })
-  readonly engine = createHttpServer((request, response) => {
-    const { pathname, searchParams } = new URL(request.url ?? '', 'http://engine')
-    if (pathname.endsWith('/version')) return void response.end('{"ApiVersion":"1.41"}')
-    const writer = this.writers.get(pathname.split('/').at(-2) ?? '')
-    if (writer === undefined)
-      response.writeHead(501).end('{"message":"configured logging driver does not support reading"}')
-    else writer.answer(searchParams, response)
-  })
+  readonly #local: LocalEngine
   readonly containers: Writer['container'][] = []
 
-  constructor(name: string) {
+  constructor(name: string, local: LocalEngine) {
+    this.#local = local
     this.name = name
   }
 
@@ -105,13 +92,13 @@ export class LoggingHost {
     this.changes.notify()
   }
 
-  run(service: string, { project = 'shop', version = 1 } = {}): Writer {
+  run(service: string, { project = 'shop', version = 1, driver = 'json-file' } = {}): Writer {
     const labels = {
       [LABELS.project]: project,
       [LABELS.version]: String(version),
       'com.docker.compose.service': service,
     }
-    const writer = new Writer(`${this.#created++}${this.name}${service}`, labels)
+    const writer = new Writer(this.#local, `${created++}${this.name}${service}`, labels, driver)
     this.writers.set(writer.container.id, writer)
     this.containers.push(writer.container)
     this.changes.notify()
@@ -122,6 +109,7 @@ export class LoggingHost {
 /** Three hosts with the project `shop`, and the HTTP server of n1. */
 export interface LoggingCluster {
   readonly hosts: readonly [LoggingHost, LoggingHost, LoggingHost]
+  readonly local: LocalEngine
   readonly app: FastifyInstance
   readonly address: string
   readonly state: { hasLeader: boolean; readonly keys: ReadonlyMap<string, object> }
@@ -130,12 +118,15 @@ export interface LoggingCluster {
 }
 
 export async function loggingCluster(
-  t: {
-    teardown(end: () => Promise<void>): void
-  },
   more: Parameters<typeof harness>[0] = {},
+  given?: LocalEngine,
 ): Promise<LoggingCluster> {
-  const hosts = [new LoggingHost('n1'), new LoggingHost('n2'), new LoggingHost('n3')] as const
+  const local = given ?? (await LocalEngine.start())
+  const hosts = [
+    new LoggingHost('n1', local),
+    new LoggingHost('n2', local),
+    new LoggingHost('n3', local),
+  ] as const
   const changes = new Listeners()
   const services = [{ name: 'web' }, { name: 'db' }]
   const project = { versions: [{ number: 1, at: 'first', shape: { services } }], assignments: [] as object[] }
@@ -163,11 +154,7 @@ export async function loggingCluster(
   const keptOut = new Set<string>()
   const routes: RouteSpec[] = []
   for (const host of hosts) {
-    const path = join(host.dataDir, 'engine.sock')
-    await Promise.all([
-      once(host.engine.listen(path), 'listening'),
-      once(host.mesh.listen(0, '127.0.0.1'), 'listening'),
-    ])
+    await once(host.mesh.listen(0, '127.0.0.1'), 'listening')
     const source = {
       standing: { connected: true },
       fates: () => host.containers.map((container) => ({ translation: { container } })),
@@ -194,7 +181,7 @@ export async function loggingCluster(
       routes: {
         add: (route: RouteSpec) => host.name === 'n1' && routes.push({ ...route, localAdmin: undefined }),
       },
-      views: { containers: { engine: new DockerEngine({ address: { kind: 'unix', path } }), source } },
+      views: { containers: { engine: local.engine, source } },
     }
     host.restart = async () => {
       await host.part?.stop()
@@ -205,20 +192,10 @@ export async function loggingCluster(
   }
   const { app } = harness({ ...more, features: { routes, status: [], views: {} } })
   const address = `127.0.0.1:${await listen(app)}`
-  t.teardown(async () => {
-    await app.close()
-    for (const host of hosts) {
-      host.engine.close().closeAllConnections()
-      await host.part?.stop()
-      host.mesh.close()
-      for (const socket of host.sockets) socket.destroy()
-      rmSync(host.dataDir, { recursive: true })
-    }
-  })
   const assign = (...nodes: readonly string[]): void => {
     project.assignments = nodes.map((node) => ({ node, version: 1 }))
     changes.notify()
   }
   assign('n1', 'n2')
-  return { hosts, app, address, assign, state, keptOut, records: store.projects.values }
+  return { local, hosts, app, address, assign, state, keptOut, records: store.projects.values }
 }

@@ -1,9 +1,9 @@
 import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
 import { type KeptLog, surplusOf } from '../../../../../agent/features/projects/logs/kept/retention.ts'
 import { LABELS } from '../../../../../providers/projects/model/project.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { type LoggingHost, loggingCluster, type Writer } from './hosts.ts'
 import { collect, open, past } from './reading.ts'
 
@@ -21,7 +21,7 @@ function runOf(host: LoggingHost, id: string): Writer {
 }
 
 t.test('a former host gives its kept lines after a restart, merged, filtered and masked', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const [n1, , n3] = cluster.hosts
   await n3.remove(n3.run('web').say('a hunter22', 1000).say('e', 5000))
   await n3.remove(n3.run('db').say('b', 2000).say('c', 3000))
@@ -45,7 +45,7 @@ t.test('a former host gives its kept lines after a restart, merged, filtered and
 })
 
 t.test('runs are among the lines of their service, once each, and can be asked for alone', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const [, n2] = cluster.hosts
   await n2.remove(runOf(n2, 'r1').say('one', 1000))
   const second = runOf(n2, 'r2').say('two', 2000)
@@ -62,7 +62,7 @@ t.test('runs are among the lines of their service, once each, and can be asked f
 })
 
 t.test('of a long log the end is kept', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const [n1] = cluster.hosts
   const web = n1.run('web')
   web.container.mask = (text) => text
@@ -73,25 +73,33 @@ t.test('of a long log the end is kept', async (t) => {
 })
 
 t.test('a removal goes on if the engine refuses or is silent, or the disk fails', async (t) => {
-  const [n1] = (await loggingCluster(t)).hosts
-  const [refused, silent, unwritten] = [n1.run('web'), n1.run('web'), n1.run('web').say('a')]
-  n1.writers.delete(refused.container.id)
-  silent.answer = () => {}
+  const {
+    hosts: [n1],
+    local,
+  } = await loggingCluster()
+  const [refused, silent, unwritten] = [
+    n1.run('web', { driver: 'none' }),
+    n1.run('web'),
+    n1.run('web').say('a'),
+  ]
+  local.docker.before(new RegExp(`${silent.container.id}/logs`), () => new Promise(() => {}))
   writeFileSync(folderOf(n1), '')
   await t.resolves(Promise.all([refused, silent, unwritten].map((each) => n1.remove(each))))
 })
 
 t.test('two removals of one container both wait for its log', async (t) => {
-  const [n1] = (await loggingCluster(t)).hosts
+  const {
+    hosts: [n1],
+    local,
+  } = await loggingCluster()
   const web = n1.run('web').say('a')
-  const answers = t.capture(web, 'answer', web.answer)
   await Promise.race([n1.remove(web), n1.remove(web)])
-  t.equal(answers().length, 1)
+  t.equal(local.calls.filter((call) => call.endsWith('/logs')).length, 1)
 })
 
 for (const reason of ['age', 'removal', 'a new project of that name'])
   t.test(`logs are deleted for ${reason}`, async (t) => {
-    const cluster = await loggingCluster(t)
+    const cluster = await loggingCluster()
     const [, n2] = cluster.hosts
     await n2.remove(n2.run('web').say('a'))
     t.same(await past(cluster), ['n2 a'])

@@ -1,16 +1,19 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
-import t from 'tap'
+import { setTimeout as sleep } from 'node:timers/promises'
+import real from 'tap'
 import { LogPace } from '../../../../../agent/features/projects/logs/pace.ts'
 import { LABELS } from '../../../../../providers/projects/model/project.ts'
+import { logFrame } from '../../../../providers/docker/engine/log-frame.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { loggingCluster } from './hosts.ts'
 
 import { collect, open, past } from './reading.ts'
 
 t.test('past lines of all hosts come by time, and the filters count before the tail', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const [n1, n2] = cluster.hosts
   n1.run('web').say('GET /a', 1000).say('GET /b', 4000).say('ok', 6000)
   n2.run('web', { version: 2 }).say('GET /c', 2000).say('ok', 5000)
@@ -25,11 +28,11 @@ t.test('past lines of all hosts come by time, and the filters count before the t
   t.same(await past(cluster, 'version=2&tail=1'), ['n2 ok'])
   t.same(await past(cluster, 'since=1970-01-01T00:00:05Z'), ['n2 ok', 'n1 ok'])
   t.same(await past(cluster, 'since=10m'), [])
-  t.strictSame(JSON.parse(await textOf(await open(cluster, 'service=db'))), {
+  t.matchOnlyStrict(JSON.parse(await textOf(await open(cluster, 'service=db'))), {
     time: '1970-01-01T00:00:03.000000000Z',
     node: 'n2',
     service: 'db',
-    container: '1n2db',
+    container: /^\d+n2db$/,
     version: 1,
     text: 'ready',
   })
@@ -37,7 +40,7 @@ t.test('past lines of all hosts come by time, and the filters count before the t
 })
 
 t.test('the lines of a container that failed and was removed are among them', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const [, n2] = cluster.hosts
   n2.run('web').say('before', 1000).say('after', 3000)
   mkdirSync(join(n2.dataDir, 'projects/shop'), { recursive: true })
@@ -49,11 +52,11 @@ t.test('the lines of a container that failed and was removed are among them', as
 })
 
 t.test('what is missing is named, and the rest comes', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const [n1, n2, n3] = cluster.hosts
   cluster.assign('n1', 'n2', 'n3')
   n1.run('web').say('here')
-  n1.writers.delete(n1.run('db').container.id)
+  n1.run('db', { driver: 'none' })
   n2.isReachable = false
   n3.status = 'failed'
   t.match((await past(cluster)).toSorted(), [
@@ -65,7 +68,7 @@ t.test('what is missing is named, and the rest comes', async (t) => {
 })
 
 t.test('a tail that does not fit into memory says so', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const web = cluster.hosts[0].run('web')
   for (let i = 0; i < 300; i++) web.say(`${'x'.repeat(16_000)}${i}`)
   const [problem, ...lines] = await past(cluster, 'tail=300')
@@ -77,7 +80,7 @@ t.test('a tail that does not fit into memory says so', async (t) => {
 t.test(
   'following gives each line once through an update, a restart, a failover and a broken connection',
   async (t) => {
-    const cluster = await loggingCluster(t)
+    const cluster = await loggingCluster()
     const [n1, n2, n3] = cluster.hosts
     const [first, old] = [n1.run('web').say('one', 1000), n2.run('web').say('two', 2000)]
     const response = await open(cluster, 'follow')
@@ -124,26 +127,29 @@ t.test(
 t.test(
   'a client that does not read stops the engine of another host, and a stopping agent does not wait for it',
   async (t) => {
-    const cluster = await loggingCluster(t)
+    const cluster = await loggingCluster()
     const web = cluster.hosts[1].run('web')
-    web.flood = 'x'.repeat(10_000)
-    const response = await open(cluster, 'tail=all')
-    let [seen, sameSinceMs] = [0, 0]
-    await until(() => {
-      if (web.floodedBytes !== seen) [seen, sameSinceMs] = [web.floodedBytes, performance.now()]
-      return seen > 0 && performance.now() - sameSinceMs > 300
-    })
-    t.ok(seen < 64 * 2 ** 20, `the buffers of the sockets hold ${seen} bytes`)
-    response.resume()
-    await until(() => web.floodedBytes > seen + 2 ** 20)
-    response.pause()
+    const response = await open(cluster, 'follow')
+    const engine = await until(() => [...web.followers][0])
+    const frame = logFrame(`${new Date().toISOString()} ${'x'.repeat(10_000)}\n`)
+    let bytes = 0
+    const pour = (): void => {
+      do bytes += frame.length
+      while (engine.write(frame) && bytes < 64 * 2 ** 20)
+    }
+    engine.on('drain', pour).emit('drain')
+    await sleep(5000)
+    const held = bytes
+    t.ok(held < 64 * 2 ** 20, `the buffers of the sockets hold ${held} bytes`)
+    response.on('data', () => bytes > held + 2 ** 20 && response.pause())
+    await until(() => bytes > held + 2 ** 20)
     await cluster.app.close()
     await until(() => web.followers.size === 0)
   },
 )
 
 t.test('bad questions are refused, and so are too many', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const refusals = {
     'tail=10001': 'tail must be',
     'since=yesterday': 'since must be',
@@ -168,7 +174,7 @@ t.test('bad questions are refused, and so are too many', async (t) => {
   await until(async () => (await open(cluster, '')).resume().statusCode === 200)
 })
 
-t.test(
+real.test(
   'timers get their turn between two pieces of costly work, however many streams there are',
   async (t) => {
     const pace = new LogPace()
@@ -184,7 +190,7 @@ t.test(
 )
 
 t.test('secrets are masked on request, by the host that knows them', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   cluster.hosts[1].run('web').say('cannot log in with hunter22')
   t.same(await past(cluster, 'masked'), ['n2 cannot log in with ***'])
   t.same(await past(cluster, 'masked&grep=hunter'), [], 'a search does not see them either')
@@ -192,7 +198,7 @@ t.test('secrets are masked on request, by the host that knows them', async (t) =
 })
 
 t.test('the logs of a split project cover all groups, and a service needs only its own hosts', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   const [, n2, n3] = cluster.hosts
   const name = 'shop--worker'
   const versions = [{ shape: { services: [{ name: 'worker' }] } }]
@@ -205,7 +211,7 @@ t.test('the logs of a split project cover all groups, and a service needs only i
 })
 
 t.test('an older node that is kept out receives no logs', async (t) => {
-  const cluster = await loggingCluster(t)
+  const cluster = await loggingCluster()
   cluster.hosts[1].run('db').say('ready', 1000)
   cluster.keptOut.add('n1')
   t.match(await past(cluster), [/n1 runs an older release/])

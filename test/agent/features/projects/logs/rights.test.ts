@@ -1,13 +1,13 @@
-import t from 'tap'
 import { WITHHOLD } from '../../../../../providers/docker/masking/mask.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { closedServer, rules } from '../../../security/access/fixtures.ts'
 import { loggingCluster } from './hosts.ts'
 import { collect, open, past } from './reading.ts'
 
 t.test('a reader of one project gets its masked logs, until the right is lost', async (t) => {
   const { access, grant } = await closedServer(t)
-  const cluster = await loggingCluster(t, { access })
+  const cluster = await loggingCluster({ access })
   const [ann, ofAll] = [await grant(rules('project shop read')), await grant(rules('project read'))]
   cluster.hosts[1].run('web').say('tried hunter22')
   cluster.hosts[1].run('web', { project: 'shop-2' }).say('of another project')
@@ -23,7 +23,7 @@ t.test('a reader of one project gets its masked logs, until the right is lost', 
 
 t.test('a stream shows lines as soon as the secrets of its container are known', async (t) => {
   const { access, grant } = await closedServer(t)
-  const cluster = await loggingCluster(t, { access })
+  const cluster = await loggingCluster({ access })
   const { secret } = await grant(rules('project shop read'))
   const [host] = cluster.hosts
   const web = host.run('web')
@@ -40,7 +40,7 @@ t.test('a stream shows lines as soon as the secrets of its container are known',
 
 t.test('readers of one project leave streams to each other, and to those of all projects', async (t) => {
   const { access, grant } = await closedServer(t)
-  const cluster = await loggingCluster(t, { access })
+  const cluster = await loggingCluster({ access })
   const admitted = async (short: string): Promise<number> => {
     const { secret } = await grant(rules(short))
     const streams = await Array.fromAsync({ length: 7 }, () => open(cluster, `token=${secret}&follow`))
@@ -52,7 +52,8 @@ t.test('readers of one project leave streams to each other, and to those of all 
 
 t.test('a host bounds a reader who asks through several nodes', async (t) => {
   const { access, grant } = await closedServer(t)
-  const [first, second] = [await loggingCluster(t, { access }), await loggingCluster(t, { access })]
+  const first = await loggingCluster({ access })
+  const second = await loggingCluster({ access }, first.local)
   second.hosts[1].accept = first.hosts[1].accept
   const web = first.hosts[1].run('web').say('hello')
   const [ann, root] = [await grant(rules('project shop read')), await grant(rules('project write'))]

@@ -8,7 +8,7 @@ import { demandKnown, filterOf, isOn, Refusal } from '../requests.ts'
 import { inspectionOf, summaryOf } from '../views.ts'
 
 /** What each running container seems to use. */
-const USAGE = { processor: 0.01, memoryBytes: 20 * 2 ** 20, hostBytes: 8 * 2 ** 30 }
+const USAGE = { memoryBytes: 20 * 2 ** 20, hostBytes: 8 * 2 ** 30 }
 
 /** The routes that list, create, change and remove containers. */
 export const CONTAINER_ROUTES: Routes = {
@@ -112,8 +112,8 @@ async function wait({ engine, id, query, stream }: Call): Promise<void> {
 
 function stats({ engine, id, query }: Call): object {
   if (query.stream !== 'false') engine.host.world.refuse('a stream of statistics')
-  const { run, hostConfig } = engine.container(id)
-  const usedMs = run === null ? 0 : USAGE.processor * (engine.host.nowMs() - run.process.startedMs)
+  const { run, hostConfig, load } = engine.container(id)
+  const usedMs = run === null ? 0 : load * (engine.host.nowMs() - run.process.startedMs)
   return {
     cpu_stats: { cpu_usage: { total_usage: Math.round(usedMs * 1e6) } },
     memory_stats:

@@ -58,9 +58,11 @@ function logs({ engine, id, query, stream }: Call): void {
   const { output, run, hostConfig } = engine.container(id)
   if (hostConfig.LogConfig?.Type === 'none')
     throw new Refusal(501, 'configured logging driver does not support reading')
+  // A number cannot hold the nanoseconds by which a client resumes after its last line.
+  const [seconds, decimals = ''] = (query.since ?? '0').split('.')
+  const since = `${timeText(Number(seconds) * 1000).slice(0, 20)}${decimals.padEnd(9, '0')}Z`
   const format = ({ stream, bytes, atMs }: Printed): Buffer | null => {
-    if (!isOn(stream === 1 ? query.stdout : query.stderr) || atMs / 1000 < Number(query.since ?? 0))
-      return null
+    if (!isOn(stream === 1 ? query.stdout : query.stderr) || timeText(atMs) < since) return null
     return output.frame(
       stream,
       Buffer.concat([Buffer.from(isOn(query.timestamps) ? `${timeText(atMs)} ` : ''), bytes]),
