@@ -4,13 +4,11 @@ import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { CONFIRM_GROUPS } from './confirm/groups.ts'
 import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
 import { LOGIN } from './login/group.ts'
-import { REPLACE } from './ordinary/replace.ts'
 import { SHUTDOWN } from './ordinary/shutdown.ts'
-import { SICK_GROUPS } from './ordinary/sick.ts'
+import { SICK } from './ordinary/sick.ts'
 import { SLOW } from './ordinary/slow.ts'
 import { TRUTH } from './ordinary/truth.ts'
-import { TWO_HOSTS, TWO_HOSTS_BOOTS } from './ordinary/two-hosts.ts'
-import { TWO_HOSTS_CONFIRM } from './ordinary/two-hosts-confirm.ts'
+import { TWO_HOSTS } from './ordinary/two-hosts.ts'
 import { PEOPLE } from './people/group.ts'
 import { PORT_GROUPS } from './ports/groups.ts'
 import { GROUPS, type Group, PROJECTS } from './projects/groups.ts'
@@ -18,7 +16,6 @@ import { PROVIDER } from './provider-address/group.ts'
 import { README } from './readme/scenes.ts'
 import { ENTRANCE_GROUPS } from './routed/entrances.ts'
 import { PUBLIC } from './routed/public.ts'
-import { ZONE_GROUPS } from './routed/zones.ts'
 import { SPEED, SPEED_GROUPS } from './speed/groups.ts'
 import { SPLIT, SPLIT_GROUPS } from './split/groups.ts'
 import { STACK } from './stack/scenes.ts'
@@ -36,20 +33,10 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { ...PROJECTS, groups: GROUPS },
   { ...STANDBY, groups: STANDBY_GROUPS },
   { name: SHUTDOWN.name, what: SHUTDOWN.what, groups: [SHUTDOWN] },
-  { name: 'sick', what: 'all groups that begin with sick-', groups: SICK_GROUPS },
+  { name: SICK.name, what: SICK.what, groups: [SICK] },
   { ...SPLIT, groups: SPLIT_GROUPS },
   { ...DAILY, groups: DAILY_GROUPS },
-  ...[
-    ...CONFIRM_GROUPS,
-    TWO_HOSTS,
-    TWO_HOSTS_BOOTS,
-    TWO_HOSTS_CONFIRM,
-    PUBLIC,
-    ...PORT_GROUPS,
-    PROVIDER,
-    LOGIN,
-    PEOPLE,
-  ].map((group) => ({
+  ...[...CONFIRM_GROUPS, TWO_HOSTS, PUBLIC, ...PORT_GROUPS, PROVIDER, LOGIN, PEOPLE].map((group) => ({
     name: group.name,
     what: group.what,
     groups: [group],
@@ -59,9 +46,7 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { ...BACKUP, groups: BACKUP_GROUPS },
   { name: STACK.name, what: STACK.what, groups: [STACK] },
   { name: SLOW.name, what: SLOW.what, groups: [SLOW] },
-  { name: REPLACE.name, what: REPLACE.what, groups: [REPLACE] },
   { name: 'entrances', what: 'all groups that begin with entrances-', groups: ENTRANCE_GROUPS },
-  { name: 'zones', what: 'all groups that begin with zones-', groups: ZONE_GROUPS },
   { ...UPGRADE, groups: UPGRADE_GROUPS },
   { name: README.name, what: README.what, groups: [README] },
 ]

@@ -270,12 +270,12 @@ try {
       count,
       1,
     )
-    .option('--minutes <count>', 'duration of standby-chaos and confirm-chaos', count, 30)
-    .option('--seed <number>', 'repeat the faults of an earlier standby-chaos or confirm-chaos', count)
+    .option('--minutes <count>', 'duration of standby-chaos', count, 30)
+    .option('--seed <number>', 'repeat the faults of an earlier standby-chaos', count)
     .addOption(
       new Option(
         '--databases <names...>',
-        "Gitea's databases in standby-chaos and confirm-chaos; the other groups take the first",
+        "Gitea's databases in standby-chaos; the other groups take the first",
       ).choices(DATABASES),
     )
     .option('--short', 'one round of some rows, judged by what also holds on a busy machine')

@@ -103,6 +103,24 @@ export class Project {
     return up.map(({ server, service, version }) => `${server.name} ${service} ${version}`).sort()
   }
 
+  /** Fails the scene as soon as the project starts on one host while it runs on another. Returns the function that ends this. */
+  forbidTwoCopies(): () => void {
+    let isForbidden = true
+    for (const server of this.#servers)
+      dockerOf(server.host).onEvent(({ Action, Actor }) => {
+        if (Action !== 'start' || !isForbidden) return
+        const up = this.instances().filter(({ container }) => container.isUp)
+        if (
+          up.some(({ container }) => container.id === Actor.ID) &&
+          up.some((each) => each.server !== server)
+        )
+          server.host.world.fail(new Error(`the project runs twice: ${this.running().join(', ')}`))
+      })
+    return () => {
+      isForbidden = false
+    }
+  }
+
   /** The first running container of a service, on any host or on this one. @throws Error if there is none */
   instance(service: string, on?: Server): Instance {
     const found = this.instances().find(

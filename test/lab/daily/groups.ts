@@ -2,9 +2,7 @@ import type { Group } from '../projects/groups.ts'
 import { FAILING_ROUTE } from './failing-route.ts'
 import { FIGURES } from './figures.ts'
 import { FORWARD } from './forward.ts'
-import { JOBS } from './jobs.ts'
 import { LAPTOP } from './laptop.ts'
-import { AUTO_UPDATES } from './updates.ts'
 
 /** For the command line, where it stands among the rows. */
 export const DAILY = { name: 'daily', what: 'all groups that begin with daily-' }
@@ -12,8 +10,6 @@ export const DAILY = { name: 'daily', what: 'all groups that begin with daily-' 
 export const DAILY_GROUPS: readonly Group[] = [
   { name: 'daily-figures', what: '`projects top` and its findings, against known numbers', scenes: FIGURES },
   { name: 'daily-forward', what: 'a forwarded port and kept logs through a move', scenes: FORWARD },
-  { name: 'daily-jobs', what: 'jobs each minute under faults, for four minutes a round', scenes: JOBS },
-  { name: 'daily-updates', what: 'good, bad and migrating images from a registry', scenes: AUTO_UPDATES },
   {
     name: 'daily-routes',
     what: 'an update breaks WordPress, which has no health check',

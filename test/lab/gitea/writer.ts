@@ -11,9 +11,6 @@ const PAUSE_MS = 400
 const PAGE = 50
 /** A commit starts Gitea's hooks, and takes much of the hosts' processor time. */
 const WRITES_PER_COMMIT = 15
-/** Creates a repository with one commit, and runs its arguments there. */
-const IN_NEW_REPOSITORY = `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cd "$folder"; git init -q -b main; echo "$0" >note; git add note
-  git -c user.name=ada -c user.email=ada@example.com commit -qm "$0"; timeout 15 "$@"`
 
 /** The command, in Gitea's container, that creates the writer's user and prints a token. */
 export const NEW_USER =
@@ -21,7 +18,7 @@ export const NEW_USER =
 
 /** A write that Gitea has acknowledged. */
 export interface GiteaWrite {
-  readonly kind: 'issue' | 'attachment' | 'commit' | 'push'
+  readonly kind: 'issue' | 'attachment' | 'commit'
   readonly id: string
   /** When it was acknowledged, by {@link nowMs}. */
   readonly atMs: number
@@ -57,11 +54,7 @@ export interface GiteaDamage {
 export class Writer {
   /** Oldest first. */
   writes: GiteaWrite[] = []
-  /** The kinds of writes to the repository, which `during` makes in turns. */
-  commitKinds: readonly GiteaWrite['kind'][] = ['commit']
   readonly token: string
-  readonly #enter: readonly string[]
-  readonly #git: readonly string[]
   /** Whether the lab asks all agents for their findings while its writes fail, which takes processor time. */
   isWatched = true
   readonly #curl: readonly string[]
@@ -77,9 +70,6 @@ export class Writer {
       attemptsFrom(lab.enterVisitor).notify({ site, address, at, endedAt: nowMs(), failure })
     const token = /\b[0-9a-f]{40}\b/.exec(newUser)?.[0] ?? ''
     this.token = token
-    this.#enter = lab.enterVisitor
-    const forGit = [`Host: ${site}`, `Authorization: Basic ${btoa(`ada:${token}`)}`]
-    this.#git = ['git', ...forGit.flatMap((line) => ['-c', `http.extraHeader=${line}`])]
     const headers = ['-H', `Host: ${site}`, '-H', `Authorization: token ${token}`]
     this.#curl = [...lab.enterVisitor, 'curl', '-sS', '--noproxy', '*', ...headers]
   }
@@ -96,7 +86,6 @@ export class Writer {
     const form = ['--form', `attachment=${contentOf(id)};filename=${id}.txt`]
     if (kind === 'issue') await this.#post(`${REPOSITORY}/issues`, { title: id }, 5)
     else if (kind === 'commit') await this.#post(`${REPOSITORY}/contents/${id}`, { content: btoa(id) }, 15)
-    else if (kind === 'push') await this.#push(id)
     else await this.#uploads.run(() => this.#ask(`${REPOSITORY}/issues/1/assets`, 5, ...form))
     this.writes.push({ kind, id, atMs: nowMs() })
   }
@@ -111,8 +100,7 @@ export class Writer {
       for (let turn = 1, lastAt = nowMs(); !isGivenUp; turn++) {
         const begunAt = nowMs()
         try {
-          const commitKind = this.commitKinds[Math.floor(turn / WRITES_PER_COMMIT) % this.commitKinds.length]
-          await this.write(turn % WRITES_PER_COMMIT === 0 ? commitKind : turn % 2 ? 'attachment' : 'issue')
+          await this.write(turn % WRITES_PER_COMMIT === 0 ? 'commit' : turn % 2 ? 'attachment' : 'issue')
           writing.acknowledged++
           writing.gapMs = Math.max(writing.gapMs, nowMs() - lastAt)
           lastAt = nowMs()
@@ -149,7 +137,6 @@ export class Writer {
       isFull = issues.length === PAGE
     }
     for (const { path } of (await this.#get('git/trees/main')).tree) found.add(path)
-    for (const { ref } of await this.#get('git/refs')) found.add(ref.replace('refs/heads/', ''))
     const rows: GiteaAttachment[] = await this.#get('issues/1/assets')
     for (const row of rows) found.add(idOf(row))
     const urls = rows.map(({ uuid }) => `${this.#address}/attachments/${uuid}`)
@@ -166,21 +153,9 @@ export class Writer {
     this.writes = this.writes.filter((write) => !lost.includes(write))
   }
 
-  isAcknowledged(attachment: GiteaAttachment): boolean {
-    return this.writes.some(({ id }) => id === idOf(attachment))
-  }
-
   async remove(attachment: GiteaAttachment): Promise<void> {
     await this.#ask(`${REPOSITORY}/issues/1/assets/${attachment.id}`, 30, '-X', 'DELETE')
     this.forget(this.writes.filter(({ id }) => id === idOf(attachment)))
-  }
-
-  /** Each push has a branch of its own, so that a later one cannot bring back a lost commit. */
-  async #push(id: string): Promise<void> {
-    const push = [...this.#git, 'push', '-q', `http://${this.#address}/ada/notes.git`, `main:${id}`]
-    const [program = '', ...words] = [...this.#enter, 'sh', '-ec', IN_NEW_REPOSITORY, id, ...push]
-    const { code, err } = await runCommand(program, words)
-    if (code !== 0) throw new Error(`git push: ${err.slice(0, 300)}`)
   }
 
   async #get(path: string) {

@@ -7,7 +7,6 @@ import { FLOATING_ADDRESS, VISITOR_ADDRESS } from '../lab.ts'
 import { makeImages } from '../machines/images.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
-import { untilPossible } from '../trust/drill.ts'
 import { whatIf } from '../trust/what-if.ts'
 import { PortEvents } from './events.ts'
 import { PortProject, type PortProjectModel, withWebServer } from './project.ts'
@@ -162,4 +161,15 @@ function untilFound({ lab, options }: ProjectSite, code: string): Promise<void> 
     assert.ok(found, JSON.stringify(findings))
     options.tell(JSON.stringify(found))
   })
+}
+
+/** Waits until the agent of `host` sees no obstacle to a drill. */
+function untilPossible(host: Host, drilled: string): Promise<void> {
+  return eventually(
+    'a drill is possible',
+    async () => {
+      assert.deepEqual((await api<{ obstacles: string[] }>(host, `drill?node=${drilled}`)).obstacles, [])
+    },
+    60_000,
+  )
 }

@@ -1,22 +1,21 @@
 import { GITEA } from '../gitea/scenes.ts'
 import type { Scene } from '../scenes.ts'
+import { NEXT_HOLDER } from '../trust/what-if.ts'
 import { ACCESS } from './access.ts'
 import { COMMANDS } from './commands.ts'
 import { DATA } from './data.ts'
 import { EXAMPLES } from './examples.ts'
-import { FINDINGS } from './findings.ts'
 import { HTTPS, UPDATES } from './first.ts'
 import { ONCE } from './once.ts'
 import { PAGE } from './page.ts'
-import { PLACEMENT } from './placement.ts'
+import { PRIVATE_IMAGE } from './private-image.ts'
 import type { ProjectSite } from './site.ts'
 import { SOURCES } from './sources.ts'
 import { BESIDE_SWARM } from './swarm.ts'
-import { VERSIONS } from './versions.ts'
 
 /** Scenes that build on each other. Each group begins with whole hosts and no project. */
 export interface Group {
-  /** For the command line. It begins with the name of its set, as in `projects-once`. */
+  /** For the command line. It begins with the name of its set, as in `projects-data`. */
   readonly name: string
   readonly what: string
   readonly scenes: readonly Scene<ProjectSite>[]
@@ -36,19 +35,9 @@ export const PROJECTS = { name: 'projects', what: 'all groups that begin with pr
 export const GROUPS: readonly Group[] = [
   {
     name: 'projects-updates',
-    what: 'ten updates of a site for each round, under the visitor',
-    scenes: UPDATES,
-  },
-  {
-    name: 'projects-once',
-    what: 'one copy under faults, for two minutes a round',
+    what: 'ten updates of a site for each round, under the visitor; a forecast, and an upgrade under a guard',
     isTimed: true,
-    scenes: ONCE,
-  },
-  {
-    name: 'projects-placement',
-    what: 'copies through drains, failback, a lost leader and no quorum',
-    scenes: PLACEMENT,
+    scenes: [...UPDATES, NEXT_HOLDER, ONCE],
   },
   { name: 'projects-page', what: 'the life of a project in the web UI, with Chromium', scenes: PAGE },
   {
@@ -62,11 +51,10 @@ export const GROUPS: readonly Group[] = [
     scenes: GITEA,
   },
   {
-    name: 'projects-versions',
-    what: 'bad versions, canary, keep-old, secrets and a fixed port',
-    scenes: VERSIONS,
+    name: 'projects-sources',
+    what: 'a private image, and a site that mounts and follows a pushed folder',
+    scenes: [PRIVATE_IMAGE, ...SOURCES],
   },
-  { name: 'projects-sources', what: 'a site that mounts and follows a pushed folder', scenes: SOURCES },
   {
     name: 'projects-swarm',
     what: 'updates and a lost copy, beside Docker swarm',
@@ -80,6 +68,5 @@ export const GROUPS: readonly Group[] = [
   },
   { name: 'projects-access', what: 'who may deploy, with access control and without', scenes: ACCESS },
   { name: 'projects-examples', what: 'the projects of examples/ that are not split', scenes: EXAMPLES },
-  { name: 'projects-findings', what: 'a built image, and each finding with its remedy', scenes: FINDINGS },
   { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },
 ]

@@ -13,8 +13,6 @@ import { addressesOf, type Internet, NAME_SERVER, ROUND_TRIP_MS, runIn, ZONE } f
 export interface Rental {
   readonly entrances: 'one' | 'all'
   readonly ttlSeconds: number
-  /** The zones of n1, n2 and n3. */
-  readonly zones?: readonly [string, string, string]
 }
 
 /** Returns a group on rented servers. It first measures their network, and a scene that fails prints the journals and the zone. */
@@ -40,19 +38,18 @@ export function internetOf({ lab }: ProjectSite): Internet {
 }
 
 /** Installs the package on all hosts, and gives them the zone and its key. */
-export async function install(site: ProjectSite, zones?: Rental['zones']): Promise<void> {
-  const installOn = (host: Host, at: number): Promise<string> =>
+export async function install(site: ProjectSite): Promise<void> {
+  const installOn = (host: Host): Promise<string> =>
     host.must(`apt-get install -y /mnt/constellation_*.deb; cd /etc/constellation
       install -m 0640 -g constellation /home/admin/tsig.key .
-      sed -i 's/# rfc2136: .*/rfc2136: { zone: ${ZONE}, server: ${NAME_SERVER} }/' constellation.yaml
-      ${zones ? `sed -i 's/# meta: .*/meta: { zone: ${zones[at]} }/' constellation.yaml` : ''}`)
+      sed -i 's/# rfc2136: .*/rfc2136: { zone: ${ZONE}, server: ${NAME_SERVER} }/' constellation.yaml`)
   await Promise.all(site.lab.hosts.map(installOn))
 }
 
 /** Installs the package, forms a cluster with Traefik and projects, and lets it write the zone. */
-export async function rent(site: ProjectSite, { entrances, ttlSeconds, zones }: Rental): Promise<void> {
+export async function rent(site: ProjectSite, { entrances, ttlSeconds }: Rental): Promise<void> {
   const { hosts } = site.lab
-  await install(site, zones)
+  await install(site)
   const [join] =
     JOIN.exec(await site.command('init --access --docker --traefik --projects --open-ports')) ?? []
   assert.ok(join, 'init prints no invitation')

@@ -44,22 +44,22 @@ export class Application {
     return (await api<{ standby?: ShownStandby }>(host, `projects/${this.name}`)).standby ?? null
   }
 
-  /** Waits until the project runs, is in this state, and its standby has all that was written before this call. */
-  armed(state: 'armed' | 'manual' = 'armed'): Promise<ArmedPair> {
+  /** Waits until the project runs, is armed, and its standby has all that was written before this call. */
+  armed(): Promise<ArmedPair> {
     const { lab } = this.site
     const fromMs = nowMs()
     const look = async (): Promise<ArmedPair> => {
       await sleep(500)
       const askedMs = nowMs()
       const shown = await this.shown()
-      if (shown?.state !== state || shown.ageMs === null || askedMs - shown.ageMs < fromMs)
+      if (shown?.state !== 'armed' || shown.ageMs === null || askedMs - shown.ageMs < fromMs)
         throw new Error(JSON.stringify(shown))
       if ((shown.writes?.state ?? 'confirming') !== 'confirming') throw new Error(JSON.stringify(shown))
       const holder = lab.host(shown.holder)
       if (!this.watch.hosts.includes(holder)) throw new Error(`it does not run on ${holder.name}`)
       return { holder, standby: lab.host(shown.node ?? ''), epoch: shown.epoch }
     }
-    return eventually(`${this.name} is ${state}`, look, 240_000)
+    return eventually(`${this.name} is armed`, look, 240_000)
   }
 
   /** Returns the ids of the snapshots of one kind. */

@@ -9,7 +9,7 @@ import type { ProjectSite } from '../projects/site.ts'
 import type { Scene } from '../scenes.ts'
 import { type ArmedPair, seconds } from './application.ts'
 import { DATABASES } from './compose.ts'
-import { CONFIRMED, Gitea, lossMsOf, ON_THE_PAIR } from './gitea.ts'
+import { Gitea, lossMsOf } from './gitea.ts'
 
 /** A round may disturb the copies before it strikes the holder, so this counts from its first fault. */
 const LOSS_MS_MAX = 10_000
@@ -87,21 +87,15 @@ function* deck<T>(items: readonly T[], random: () => number): Generator<T, never
 
 export const CHAOS: Scene<ProjectSite> = {
   what: 'random faults never cause two writers, nor empty or torn data',
-  play: (site) => playChaos(site, false),
+  play: playChaos,
 }
 
-export const CONFIRMED_CHAOS: Scene<ProjectSite> = {
-  what: 'under random faults, no takeover loses an acknowledged write',
-  play: (site) => playChaos(site, true),
-}
-
-async function playChaos(site: ProjectSite, isConfirmed: boolean): Promise<void> {
+async function playChaos(site: ProjectSite): Promise<void> {
   const { minutes, seed = randomInt(1, 1e6), databases = DATABASES, tell } = site.options
   tell(`--seed ${seed}`)
   using stack = new DisposableStack()
   const all = databases.map((database) => stack.use(new Gitea(site, database)))
-  for (const gitea of all) await gitea.start(isConfirmed ? CONFIRMED : ON_THE_PAIR)
-  if (isConfirmed) for (const { writer } of all) writer.commitKinds = ['commit', 'push']
+  for (const gitea of all) await gitea.start()
   const random = seededRandom(seed)
   const [plots, faults, targets] = [deck(PLOTS, random), deck(FAULTS, random), deck(all, random)]
   const pause = (secondsMax: number) => sleep(random() * secondsMax * 1000)
@@ -109,11 +103,7 @@ async function playChaos(site: ProjectSite, isConfirmed: boolean): Promise<void>
   const total = { rounds: 0, faults: 0, takeovers: 0, lost: 0, lossMs: 0 }
 
   const endMs = nowMs() + minutes * 60_000
-  // A run without a takeover would say nothing about confirmed writes.
-  const lacksTakeover = (): boolean => isConfirmed && total.takeovers === 0
-
-  for (; nowMs() < endMs || lacksTakeover(); total.rounds++) {
-    if (lacksTakeover() && total.rounds === 2 * PLOTS.length) throw new Error('no fault causes a takeover')
+  for (; nowMs() < endMs; total.rounds++) {
     let firstAtMs = 0
     const play = async (): Promise<void> => {
       const before = await armed()
@@ -151,7 +141,6 @@ async function playChaos(site: ProjectSite, isConfirmed: boolean): Promise<void>
       tell(
         `  ${gitea.name} is sound on ${shown?.holder} in epoch ${shown?.epoch}; ${lost.length} writes lost, from ${seconds(lossMs)} before the fault`,
       )
-      if (isConfirmed && lost.length > 0) throw new Error(`${gitea.name} has lost ${JSON.stringify(lost)}`)
       total.lost += lost.length
       total.lossMs = Math.max(total.lossMs, lossMs)
     }

@@ -46,7 +46,6 @@ export class Gitea extends Application {
   readonly #database: GiteaDatabase
   readonly #portOffset: number
   #crashesSeen = 0
-  #confirmsWrites = false
 
   /** With `isSecond` it has another name and port, so that it can run beside one with the same database. */
   constructor(
@@ -73,7 +72,6 @@ export class Gitea extends Application {
   async start(flags = ON_THE_PAIR): Promise<void> {
     const { lab } = this.site
     const [, n2] = lab.hosts
-    this.#confirmsWrites = flags === CONFIRMED
     await this.provideImages()
     // Creating the tables may take longer than a command of the lab may run.
     await this.deploy(`${flags} --healthy-within 5m --detach`)
@@ -171,8 +169,7 @@ export class Gitea extends Application {
 
   /**
    * Gitea syncs neither attachments nor commits. A holder that goes on after its own power cut may lack the last of them, as on any
-   * disk. This counts those apart, and removes them. Nothing is excused in data that come from a takeover, and with
-   * `--confirm-writes` only the file of an upload that got no answer.
+   * disk. This counts those apart, and removes them. Nothing is excused in data that come from a takeover.
    */
   async #withoutUnsynced({ lost, torn }: GiteaDamage): Promise<GiteaDamage> {
     const crashes = this.watch.crashes().slice(this.#crashesSeen)
@@ -184,16 +181,9 @@ export class Gitea extends Application {
       )
     // Its SQLite driver does not sync each transaction either.
     const writes = lost.filter(
-      ({ kind, atMs }) =>
-        !this.#confirmsWrites &&
-        (kind === 'commit' || kind === 'push' || this.#database === 'sqlite') &&
-        isUnsynced(atMs),
+      ({ kind, atMs }) => (kind === 'commit' || this.#database === 'sqlite') && isUnsynced(atMs),
     )
-    const files = torn.filter(
-      (file) =>
-        !(this.#confirmsWrites && this.writer.isAcknowledged(file)) &&
-        isUnsynced(fromWallClock(Date.parse(file.created_at))),
-    )
+    const files = torn.filter((file) => isUnsynced(fromWallClock(Date.parse(file.created_at))))
     this.site.options.tell(
       `${this.name} went on after its holder's power cut, without ${files.length} files and ${writes.length} other writes that it had not synced`,
     )

@@ -1,11 +1,9 @@
 import type { Group } from '../projects/groups.ts'
 import { CHAOS } from './chaos.ts'
-import { RETURNS, UNFIT } from './failed-starts.ts'
 import { IDLE } from './idle.ts'
-import { LEAVING } from './leaving.ts'
-import { MOVES, PAUSES } from './planned.ts'
+import { BY_HAND } from './leaving.ts'
+import { LARGE } from './planned.ts'
 import { LIGHT, TAKEOVER } from './power-cuts.ts'
-import { TWO_POOLS } from './split.ts'
 
 /** For the command line, where it stands among the rows. */
 export const STANDBY = {
@@ -14,31 +12,23 @@ export const STANDBY = {
 }
 
 export const STANDBY_GROUPS: readonly Group[] = [
-  { name: 'standby-light', what: 'a takeover and a move of one small container', scenes: [LIGHT] },
+  {
+    name: 'standby-light',
+    what: 'a takeover and a move of one small container, and its pool after a purge',
+    scenes: [LIGHT, BY_HAND],
+  },
   {
     name: 'standby-takeover',
     what: "a power cut of Gitea's holder for each round",
     isTimed: true,
     scenes: [TAKEOVER],
   },
-  { name: 'standby-moves', what: 'move, drain and reboot with 2 GB', isTimed: true, scenes: [MOVES] },
   {
-    name: 'standby-pauses',
-    what: 'the pause for a snapshot, with 200 MB and 2 GB',
+    name: 'standby-moves',
+    what: 'the pause for a snapshot, and a move, with 2 GB',
     isTimed: true,
-    scenes: [PAUSES],
+    scenes: [LARGE],
   },
   { name: 'standby-idle', what: 'the processor time of 30 idle projects', scenes: [IDLE] },
-  {
-    name: 'standby-split',
-    what: 'rollback --with-data of two groups, and a drain during a canary',
-    scenes: [TWO_POOLS],
-  },
-  { name: 'standby-failed-starts', what: 'an unfit standby, and starts that fail', scenes: [UNFIT, RETURNS] },
-  {
-    name: 'standby-leaving',
-    what: 'from plain Compose to a standby, and back by release and purge',
-    scenes: LEAVING,
-  },
   { name: 'standby-chaos', what: 'random faults for --minutes, with three databases', scenes: [CHAOS] },
 ]

@@ -1,23 +1,17 @@
 import type { Group } from '../projects/groups.ts'
 import { ADMISSION } from './admission.ts'
 import { APPS } from './apps/scenes.ts'
-import { CANARY } from './canary.ts'
-import { DRILLS } from './drill.ts'
-import { WHAT_IF } from './what-if.ts'
 import { WORKFLOWS } from './workflows.ts'
 
 /** For the command line, where it stands among the rows. */
 export const TRUST = { name: 'trust', what: 'all groups that begin with trust-' }
 
 export const TRUST_GROUPS: readonly Group[] = [
-  { name: 'trust-what-if', what: 'a power cut of each host against its forecast', scenes: WHAT_IF },
   { name: 'trust-admission', what: 'cosign and Trivy judge images', scenes: ADMISSION },
-  { name: 'trust-canary', what: 'failing, slow, unvisited and good canaries with steps', scenes: CANARY },
   { name: 'trust-workflows', what: 'the CI workflows and a CPU profile, through ssh', scenes: WORKFLOWS },
   {
     name: 'trust-apps',
     what: 'the applications of examples/, through a power cut and a restore',
     scenes: APPS,
   },
-  { name: 'trust-drill', what: 'drills under a writer, and with kill -9', scenes: DRILLS },
 ]

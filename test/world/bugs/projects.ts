@@ -1,7 +1,8 @@
 import type { Bug } from './bug.ts'
 
 const RUNNER = 'providers/projects/runner'
-const SCENES = 'scenes/projects/runner.test.ts'
+const SCHEDULE = 'providers/projects/schedule'
+const SCENES = 'scenes/projects/all.test.ts'
 
 export const BUGS: readonly Bug[] = [
   {
@@ -58,6 +59,48 @@ export const BUGS: readonly Bug[] = [
       },
     ],
     scene: [SCENES, 'a copy that runs once'],
-    says: /if its agent is frozen/,
+    says: /after a frozen agent/,
+  },
+  {
+    sentence: 'the guard of a project has no patience with an agent that stalls',
+    edits: [{ file: 'providers/guard/timing.ts', from: 'stopMs: 8_000', to: 'stopMs: 4_000' }],
+    scene: [SCENES, 'a short trouble'],
+    says: /it runs on after/,
+  },
+  {
+    sentence: 'a drained copy stops before its successor serves',
+    edits: [{ file: `${SCHEDULE}/placing.ts`, from: 'if (needed.includes(each)) return [each]', to: '' }],
+    scene: [SCENES, 'a drain and a reboot'],
+    says: /stops once its successor serves/,
+  },
+  {
+    sentence: 'a copy fails back to a host that has only just returned',
+    edits: [{ file: `${SCHEDULE}/improving.ts`, from: 'STAY_MS = 60_000', to: 'STAY_MS = 0' }],
+    scene: [SCENES, 'a rollout outlasts its command'],
+    says: /a host must stay up/,
+  },
+  {
+    sentence: 'a container does not depend on the revision of its secret',
+    edits: [
+      {
+        file: `${RUNNER}/plan/plan-mounts.ts`,
+        from: 'digestOf(version.secrets[name],',
+        to: 'digestOf(name,',
+      },
+    ],
+    scene: [SCENES, 'a changed secret'],
+    says: /only its service is replaced/,
+  },
+  {
+    sentence: 'a volume that was created again passes for the one with the data',
+    edits: [
+      {
+        file: 'providers/projects/data/witnesses.ts',
+        from: 'Labels?.[CREATED_LABEL] !== project)',
+        to: 'false)',
+      },
+    ],
+    scene: [SCENES, 'the remedies for missing data'],
+    says: /the user is told of project-no-data/,
   },
 ]

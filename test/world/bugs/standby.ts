@@ -51,4 +51,88 @@ export const BUGS: readonly Bug[] = [
     scene: [FILE, 'a confirmed write'],
     says: /the standby has an answered write/,
   },
+  {
+    sentence: 'a move whose start fails has no way back',
+    edits: [
+      {
+        file: 'providers/projects/schedule/way-back.ts',
+        from: 'if (!runs || current === null || !cluster.undoesFailedStarts) return {}',
+        to: 'return {}',
+      },
+    ],
+    scene: [FILE, 'without a standby, a move'],
+    says: /"move shop n3" goes back/,
+  },
+  {
+    sentence: 'a rollback restores the data of only one group',
+    edits: [
+      {
+        file: 'providers/projects/groups/data-rollback.ts',
+        from: 'if (reached.length === 1) return records',
+        to: 'return records',
+      },
+    ],
+    scene: [FILE, 'two groups go back'],
+    says: /all groups go back/,
+  },
+  {
+    sentence: 'a release leaves the data away from the names that Compose uses',
+    edits: [
+      {
+        file: 'providers/projects/data/release/hand-over.ts',
+        from: 'return bringUnderNames(host, withComposeNames(project), release, signal)',
+        to: 'return {}',
+      },
+    ],
+    scene: [FILE, '`release` hands'],
+    says: /Compose has every row/,
+  },
+  {
+    sentence: 'a sick holder gives its lease up without a proof that its containers have ended',
+    edits: [
+      {
+        file: 'providers/projects/schedule/letting-go.ts',
+        from: "if (processes === 'unknown') return 'unproven'",
+        to: '',
+      },
+    ],
+    scene: [FILE, 'a holder whose Docker hangs'],
+    says: /runs twice|nothing is given up without a proof/,
+  },
+  {
+    sentence: 'a holder sends nothing while its Docker stops',
+    edits: [
+      {
+        file: 'providers/projects/runner/sickness/watch.ts',
+        from: 'this.#sendLastWrites(held(), signal)',
+        to: 'Promise.resolve()',
+      },
+    ],
+    scene: [FILE, 'a restart of Docker'],
+    says: /a stopped Docker loses no row/,
+  },
+  {
+    sentence: 'one of two hosts that boots alone starts its projects at once',
+    edits: [
+      {
+        file: 'providers/projects/runner/start-gate.ts',
+        from: 'this.#options.bootWaitMs() - LEADER_WAIT_MS',
+        to: '0',
+      },
+    ],
+    scene: [FILE, 'a holder that boots alone'],
+    says: /a holder that boots alone waits/,
+  },
+  {
+    sentence: 'a holder lets all answers pass',
+    edits: [
+      {
+        file: 'providers/projects/confirmation/rules.ts',
+        from: "return writes === 'alone' ? 'pass' : 'wait'",
+        to: "return 'pass'",
+      },
+    ],
+    scene: [FILE, 'under random faults'],
+    says: /no confirmed write is lost in a round/,
+  },
 ]

@@ -101,6 +101,16 @@ t.test('streams, handles, patterns, modes and the words of an error', async (t) 
   })
 })
 
+t.test('a folder is copied without what a filter refuses', async (t) => {
+  await sameInBoth(t, async (folder) => {
+    fs.mkdirSync(join(folder, 'from/inner'), { recursive: true })
+    for (const name of ['kept', 'LOCK']) fs.writeFileSync(join(folder, 'from/inner', name), name)
+    const to = join(folder, 'to')
+    await fsp.cp(join(folder, 'from'), to, { recursive: true, filter: (path) => !path.endsWith('/LOCK') })
+    return [fs.readdirSync(to, { recursive: true }).sort(), fs.readFileSync(join(to, 'inner/kept'), 'utf8')]
+  })
+})
+
 t.test('a watcher of a folder hears of a new name', async (t) => {
   await sameInBoth(t, async (folder) => {
     const watcher = fs.watch(folder)

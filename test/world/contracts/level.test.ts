@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import t from 'tap'
@@ -36,6 +37,6 @@ t.test('random batches, ranges and reopenings give what LevelDB gives', async (t
       }
       await db.close()
     }
-    return seen
+    return [...seen, existsSync(join(folder, 'db/CURRENT'))]
   })
 })

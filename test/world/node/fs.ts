@@ -101,6 +101,20 @@ async function openDirectory(process: Process, path: Path, options?: object): Pr
   }
 }
 
+/** `cp` of `fs/promises`, for folders and plain files. */
+async function copyTree(process: Process, from: string, to: string, options: fs.CopyOptions): Promise<void> {
+  // Without links, `dereference` changes nothing.
+  const { recursive, filter = () => true, dereference: _, ...others } = options
+  const found = await fs.promises.lstat(from)
+  if (!recursive || Object.keys(others).length > 0 || found.isSymbolicLink())
+    process.host.world.refuse('this form of fs.promises.cp')
+  if (!(await filter(from, to))) return
+  if (!found.isDirectory()) return await fs.promises.copyFile(from, to)
+  await fs.promises.mkdir(to, { recursive: true, mode: found.mode })
+  for (const name of await fs.promises.readdir(from))
+    await copyTree(process, `${from}/${name}`, `${to}/${name}`, options)
+}
+
 function watch(process: Process, path: Path, ...rest: unknown[]): EventEmitter {
   const { recursive, signal } = (rest[0] ?? {}) as fs.WatchOptions
   if (recursive) process.host.world.refuse('a recursive fs.watch')
@@ -177,6 +191,7 @@ export function replaceFiles(): void {
     ),
     open,
     opendir: openDirectory,
+    cp: copyTree,
     async *glob(process, ...args: unknown[]) {
       yield* (await later(process, 'glob', ...args)) as string[]
     },

@@ -30,7 +30,8 @@ export class ClassicLevel {
   async open(): Promise<void> {
     await inWordsOfLevel(async () => {
       await mkdir(this.#folder, { recursive: true })
-      const file = await open(join(this.#folder, 'batches'), 'a+')
+      // The product recognises a store by this name.
+      const file = await open(join(this.#folder, 'CURRENT'), 'a+')
       const bytes = await file.readFile()
       for (const line of bytes.toString().split('\n').slice(0, -1)) this.#apply(JSON.parse(line))
       await file.sync()

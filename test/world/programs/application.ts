@@ -14,6 +14,7 @@
  *   START_MS, STOP_MS    how long it needs to open its port, and to end after SIGTERM
  *   CRASH_MS             it exits with 3 so long after each start
  *   STATUS, HEALTH       the statuses of its pages and of /health; default 200
+ *   FAIL_EVERY, PAGE_MS  every so many of its pages is a 500, and how long it needs for a page
  *   UPSTREAM             a name that it looks up only at its start, as nginx does
  *
  * Requests:
@@ -90,11 +91,13 @@ export const APPLICATION = {
 
 async function serve(process: Process): Promise<number> {
   const { MARK = '', PORT = 80, START_MS = 0, CRASH_MS, STATUS = 200, HEALTH = 200, UPSTREAM } = process.env
+  const { FAIL_EVERY, PAGE_MS } = process.env
   if (CRASH_MS !== undefined) setTimeout(() => exit(process, CRASH_CODE), Number(CRASH_MS))
   const upstream = UPSTREAM && (await lookup(UPSTREAM).catch(() => null))?.address
   const page: Page = { mark: MARK, host: process.host.name, ...(upstream && { upstream }) }
   const statuses = { status: Number(STATUS), health: Number(HEALTH) }
   let hangs = false
+  let pages = 0
   const answer = async (request: IncomingMessage): Promise<Answer> => {
     const { method = '', url = '' } = request
     const [, route, rest = ''] = /^\/(\w*)\/?(.*)/.exec(url) ?? []
@@ -104,7 +107,11 @@ async function serve(process: Process): Promise<number> {
     if (method === 'POST' && (route === 'status' || route === 'health')) statuses[route] = Number(rest)
     else if (method === 'POST' && route === 'exit') setTimeout(() => exit(process, Number(rest)), 1)
     else if (method === 'POST' && route === 'hang') hangs = true
-    else return [route === 'health' ? statuses.health : statuses.status, JSON.stringify(page)]
+    else if (route === 'health') return [statuses.health, JSON.stringify(page)]
+    else {
+      if (PAGE_MS !== undefined) await sleep(Number(PAGE_MS))
+      return [++pages % Number(FAIL_EVERY) === 0 ? 500 : statuses.status, JSON.stringify(page)]
+    }
     return [200, '']
   }
   await sleep(Number(START_MS))

@@ -207,6 +207,10 @@ export class Systemd {
       unit?.process?.kill('SIGKILL')
       return 0
     }
+    if (unit !== undefined && line === `disable --now ${unit.name}`) {
+      unit.isEnabled = false
+      return await this.#systemctl(['stop', name], process)
+    }
     if (verb === 'is-active') return print(unit?.state ?? 'inactive', unit?.state === 'active' ? 0 : 3)
     if (verb === 'is-enabled' && unit !== undefined)
       return unit.isEnabled ? print('enabled') : print('disabled', 1)

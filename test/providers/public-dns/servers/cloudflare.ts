@@ -34,8 +34,10 @@ export interface FakeCloudflare extends TestZone<CloudflareOptions> {
 /** Starts the fake with an empty zone. */
 export async function startCloudflare({
   zone = ZONE,
+  address,
 }: {
   readonly zone?: string
+  readonly address?: string
 } = {}): Promise<FakeCloudflare> {
   const store = new CloudflareZone(zone)
   const switches: Switches = {
@@ -47,15 +49,19 @@ export async function startCloudflare({
   }
   const faults = new Faults()
   const times: number[] = []
-  const server = await startHttpServer(faults, {
-    kindOf({ method, url }) {
-      times.push(performance.now())
-      if (performance.now() - (times.at(-1201) ?? -Infinity) < 300_000)
-        store.oracles.overBudget.push(url.pathname)
-      return method === 'GET' ? 'read' : 'write'
+  const server = await startHttpServer(
+    faults,
+    {
+      kindOf({ method, url }) {
+        times.push(performance.now())
+        if (performance.now() - (times.at(-1201) ?? -Infinity) < 300_000)
+          store.oracles.overBudget.push(url.pathname)
+        return method === 'GET' ? 'read' : 'write'
+      },
+      answer: (asked) => enveloped(() => route(asked, zone, store, switches)),
     },
-    answer: (asked) => enveloped(() => route(asked, zone, store, switches)),
-  })
+    address,
+  )
   const folder = mkdtempSync(join(tmpdir(), 'cloudflare-'))
   const options = { zone, tokenFile: join(folder, 'token'), baseUrl: `${server.url}/client/v4` }
   writeFileSync(options.tokenFile, `${TOKEN}\n`, { mode: 0o600 })

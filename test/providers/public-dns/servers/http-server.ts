@@ -22,10 +22,11 @@ interface Service {
   answer(asked: Asked): Reply
 }
 
-/** Serves JSON on loopback, with faults. A 429 asks for a pause of one second. */
+/** Serves JSON with faults, on loopback unless it is in a simulated world. A 429 asks for a pause of one second. */
 export async function startHttpServer(
   faults: Faults,
   service: Service,
+  address = '127.0.0.1',
 ): Promise<{ url: string; stop(): void }> {
   const server = createServer({ keepAliveTimeout: 120_000 }, async (request, response) => {
     const body = await text(request).catch(() => null)
@@ -46,9 +47,9 @@ export async function startHttpServer(
       response.end(fault === 'break-off' ? whole.slice(0, whole.length >> 1) : whole)
     })
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await once(server.listen(0, address), 'listening')
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `http://${address}:${(server.address() as AddressInfo).port}`,
     stop: () => server.close().closeAllConnections(),
   }
 }

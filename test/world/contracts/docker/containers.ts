@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type Docker from 'dockerode'
 import { stampedLines } from '../../../../providers/docker/engine/log-frames.ts'
 import { after } from '../../../../providers/docker/engine/log-times.ts'
@@ -15,6 +16,17 @@ function policy(Name: string, MaximumRetryCount = 0): Docker.ContainerCreateOpti
 
 /** What becomes of containers when the daemon ends. */
 export const RESTARTS: Observations = {
+  async 'a daemon that stops its containers takes no request'(s) {
+    await s.run('slow', ['stubborn'], { StopTimeout: 4 })
+    await s.ready('slow')
+    const restarted = s.setting.restart('SIGTERM', false)
+    await sleep(2000)
+    const isAnswered = await s.ask('GET /containers/json').then(Boolean, () => false)
+    await restarted
+    await s.ask('DELETE /containers/slow?force=1')
+    return isAnswered
+  },
+
   async 'what returns after a restart and after a crash of the daemon'(s) {
     const names = ['no', 'always', 'unless-stopped', 'on-failure'].flatMap((name) => [
       name,

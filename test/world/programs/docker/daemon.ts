@@ -48,8 +48,9 @@ export async function runDaemon(
     ...NETWORK_ROUTES,
   }
   const server = apiServer(engine, routes, (line) => restored.then(() => admit(line)))
-  listen(process, server)
+  const close = listen(process, server)
   await Promise.all([restored, terminated])
+  close()
   engine.isShuttingDown = true
   if (!isLive) await Promise.all([...engine.containers.values()].map((container) => stop(engine, container)))
   return 0
@@ -61,12 +62,17 @@ function hasLiveRestore({ files, host }: Process): boolean {
   return settings['live-restore'] === true
 }
 
-/** The socket belongs to systemd and outlives the daemon, so a container that has mounted it also reaches the next daemon. */
-function listen({ files, atEnd }: Process, server: Server): void {
+/**
+ * The socket belongs to systemd and outlives the daemon, so a container that has mounted it also reaches the next daemon. Returns the
+ * function that refuses new connections.
+ */
+function listen({ files, atEnd }: Process, server: Server): () => void {
   const socket = lookAt(files, SOCKET) ?? files.create(SOCKET, 'socket', 0o660, 'listen')
   const own = `${SOCKET}.daemon`
   server.listen(own)
   Object.assign(socket, { gid: DOCKER_GID, mode: 0o660, listener: files.find(own, 'listen').listener })
   files.remove(own, 'unlink')
-  atEnd.add(() => Object.assign(socket, { listener: null }))
+  const close = (): void => void Object.assign(socket, { listener: null })
+  atEnd.add(close)
+  return close
 }

@@ -2,38 +2,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
-import { httpRequest } from '../../../../runtime/http-request.ts'
 import { safety } from '../../../safety.ts'
-import { until } from '../../../until.ts'
-import type { Server } from '../../cluster.ts'
-import type { World } from '../../kernel/world.ts'
-import { visit } from '../../visitor.ts'
-import { type Ledger, ledgerFile, ON_THE_PAIR, type Put, withLedger } from './ledger.ts'
+import { through, withConfirmingLedger } from './confirming.ts'
 
 /** The lease of a lost holder has long ended by then, and the standby's copy is not yet too old for a takeover without the option. */
 const NO_TAKEOVER_MS = 25_000
-
-function through({ host }: Server): Put {
-  return async (path) => {
-    const { status } = await httpRequest(`http://${host.address}/files${path}`, {
-      ...{ method: 'PUT', body: path, headers: { host: 'shop.test' } },
-      ...{ timeoutMs: 25_000, bytesMax: 1 << 20, connection: { agent: false } },
-    })
-    if (status !== 200) throw new Error(`${host.name} answers ${status}`)
-  }
-}
-
-function withConfirmingLedger(scene: (ledger: Ledger, world: World) => Promise<void>): Promise<World> {
-  const labels = ['enable=true', 'http.routers.db.rule=Host(`shop.test`)'].map((label) => `traefik.${label}`)
-  const play = async (ledger: Ledger, world: World): Promise<void> => {
-    await ledger.deploy(ledgerFile(1, { labels }), `${ON_THE_PAIR} --confirm-writes`)
-    await ledger.armed()
-    for (const server of ledger.servers)
-      await until(async () => (await visit(server, 'shop.test/')) === '200 1')
-    await scene(ledger, world)
-  }
-  return withLedger(play, ['--traefik'])
-}
 
 t.test('a confirmed write is on the standby when its answer arrives, and outlives a power cut', async (t) => {
   await withConfirmingLedger(async (ledger) => {

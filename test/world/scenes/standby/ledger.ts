@@ -6,14 +6,15 @@ import { until } from '../../../until.ts'
 import { foundCluster, type Server } from '../../cluster.ts'
 import type { Inode } from '../../kernel/file-system.ts'
 import type { World } from '../../kernel/world.ts'
-import { dockerOf } from '../../programs/docker/docker.ts'
+import { told } from '../../operator.ts'
 import { inodeAt } from '../../programs/pools/entries.ts'
 import { app, type ComposeFile, type Instance, Project } from '../../project.ts'
 import { simulate } from '../../simulate.ts'
 
 /** The flags that put the project on n2 and its standby on n3. The owner works on n1. */
 export const ON_THE_PAIR = '--on n2 --standby-on n3'
-const POOLS = '/var/lib/constellation-projects/.pools'
+/** The folder of the pools of a host. */
+export const POOLS = '/var/lib/constellation-projects/.pools'
 /** Rows go to the volume and to the folder in turn. By its path in the container, the path of each in a snapshot. */
 const PLACES = { '/volume': './volumes/data', '/folder': './folders/folder' }
 
@@ -45,23 +46,16 @@ export class Ledger extends Project {
   readonly servers: readonly [Server, Server, Server]
   /** The rows that the project must have, oldest first. */
   rows: Row[] = []
+  /** For a scene in which the product has warned of them. */
+  readonly allowTwoCopies: () => void
   readonly #world: World
   #lastRow = 0
 
-  constructor(world: World, servers: readonly Server[]) {
-    super(servers)
+  constructor(world: World, servers: readonly Server[], name?: string) {
+    super(servers, name)
     this.servers = servers as [Server, Server, Server]
     this.#world = world
-    for (const server of servers)
-      dockerOf(server.host).onEvent(({ Action, Actor }) => {
-        if (Action !== 'start') return
-        const up = this.instances().filter(({ container }) => container.isUp)
-        if (
-          up.some(({ container }) => container.id === Actor.ID) &&
-          up.some((each) => each.server !== server)
-        )
-          world.fail(new Error(`the project runs twice: ${this.running().join(', ')}`))
-      })
+    this.allowTwoCopies = this.forbidTwoCopies()
   }
 
   /** Needs no answer from the engine, which may hang. */
@@ -127,15 +121,15 @@ export class Ledger extends Project {
   }
 
   /**
-   * Waits until the product says that the project is armed with a copy from after this call, and returns the holder and the standby.
+   * Waits until the product says that the project is in this state with a copy from after this call, and returns the holder and the standby.
    * @throws Error if the standby's disk shows that to be untrue
    */
-  async armed(): Promise<readonly [holder: Server, standby: Server]> {
+  async armed(state: 'armed' | 'manual' = 'armed'): Promise<readonly [holder: Server, standby: Server]> {
     const [rows, fromMs] = [[...this.rows], performance.now()]
     const { standby } = await this.until(
       ({ standby, summary }) =>
         summary.state === 'running' &&
-        standby?.state === 'armed' &&
+        standby?.state === state &&
         (standby.writes?.state ?? 'confirming') === 'confirming' &&
         (standby.ageMs ?? Number.POSITIVE_INFINITY) + 100 < performance.now() - fromMs,
     )
@@ -161,13 +155,8 @@ export class Ledger extends Project {
   }
 
   /** Waits for a finding, and returns all its texts. */
-  finding(code: string): Promise<string> {
-    const look = async (): Promise<string | undefined> => {
-      const { findings } = await this.server.api<{ findings: { code: string }[] }>('findings')
-      const found = findings.find((each) => each.code === code)
-      return found && Object.values(found).join('\n')
-    }
-    return until(look, { within: 180_000, why: `the user is told of ${code}` })
+  async finding(code: string): Promise<string> {
+    return Object.values(await told(this.server, code)).join('\n')
   }
 
   /** Waits until `status` says `all well`. */
@@ -182,13 +171,14 @@ export class Ledger extends Project {
   }
 }
 
-/** Plays a scene in a cluster of three hosts, whose project is not deployed yet. */
+/** Plays a scene in a new cluster, whose project is not deployed yet. */
 export function withLedger(
   scene: (ledger: Ledger, world: World) => Promise<void>,
   flags: readonly string[] = [],
+  hosts = 3,
 ): Promise<World> {
   return simulate(async (world) => {
-    await scene(new Ledger(world, await foundCluster(world, { projects: true, flags })), world)
+    await scene(new Ledger(world, await foundCluster(world, { hosts, projects: true, flags })), world)
   })
 }
 
