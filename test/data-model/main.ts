@@ -132,7 +132,7 @@ function verdictOf({ operations, failures, error }: Played): string {
   const broken = failures
     .flatMap(({ violations }) => violations)
     .map(({ rule, kind }) => `, breaks ${rule} (${kind})`)
-  return `${operations.length} steps${broken.join('')}${error === undefined ? '' : ', could not go on'}`
+  return `${operations.length} steps${broken.join('')}${error === undefined ? '' : `, could not go on: ${error.split('\n')[0]}`}`
 }
 
 /** The sequences to play, in the groups that share a cluster. A simulated seed has its own, so that its replay repeats it exactly. */

@@ -26,9 +26,9 @@ export function commandsIn(text: string): string[] {
   )
 }
 
-/** A refusal must name a command, or a flag to add. */
+/** A refusal must name a command, a flag to add, or the edit to take back. */
 export function judgeWayOut(what: string, text: string): Violation[] {
-  if (commandsIn(text).length > 0 || /\s`?--[a-z]/.test(text)) return []
+  if (commandsIn(text).length > 0 || /\s`?--[a-z]|remove :ro/.test(text)) return []
   return [violation('way-out', 'none', `${what} is refused without a way out: ${text.trim()}`)]
 }
 

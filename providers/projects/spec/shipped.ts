@@ -131,7 +131,10 @@ export function checkShipped(
   for (const volume of volumes.filter((each) => isRelative(each) && inFolders(each.source, data) === null)) {
     const { source, where, shown } = volume
     if (!shipped.has(source)) {
-      remarks.refuse(where, `the project has no file or folder for ${shown}`, remedyForMissing(source))
+      // The name of a folder whose data are on another host leads nowhere, and cannot be created.
+      const mayBeData = volume.isReadOnly && !NAME_OF_A_FILE.test(source)
+      const remedy = `${remedyForMissing(source)}${mayBeData ? '; if the project keeps data there, remove :ro' : ''}`
+      remarks.refuse(where, `the project has no file or folder for ${shown}`, remedy)
     } else if (!volume.isReadOnly) checkWritable(volume, shipped.bytes(source), remarks)
   }
 }
