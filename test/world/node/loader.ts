@@ -16,7 +16,7 @@ const OLDER_LEVEL = {
   from: 'OWN_LEVEL}/',
   to: 'process.env.SIMULATED_LEVEL ?? OWN_LEVEL}/',
 }
-/** The others are the bug of this run, if `bugs.test.ts` has started it. */
+/** The others are the bug of this run, if `bugs/hunt.ts` has started it. */
 const EDITS: Bug['edits'] = [OLDER_LEVEL, ...JSON.parse(process.env.TEST_EDITS ?? '[]')]
 
 /** Stands for an object of which each process has its own, and makes that on first use. */
