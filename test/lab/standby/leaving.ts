@@ -11,7 +11,7 @@ const PURGE = 'dpkg --purge constellation 2>&1'
 const CREATE_LOOP_NODES = `[ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237; losetup --find >/dev/null || :
   for name in $(ls /sys/block | grep ^loop); do [ -e /dev/$name ] || mknod /dev/$name b $(tr : ' ' </sys/block/$name/dev); done`
 
-/** It follows `LIGHT`, which leaves the project `notes` on n2. */
+/** It follows `LIGHT`, which leaves the project `notes` on n2. The purge hands that over, so the data on n2 are in its newest snapshot. */
 export const BY_HAND: Scene<ProjectSite> = {
   what: 'a purge names a pool, and the commands of the manual open it after a reboot',
   async play({ lab }) {
@@ -22,6 +22,9 @@ export const BY_HAND: Scene<ProjectSite> = {
     demand(await n2.must('find /etc/systemd -name "constellation*"'), /^$/)
     await n2.must(CREATE_LOOP_NODES)
     const [, lines = ''] = /```sh\n(cd \/var[^`]*)```/.exec(readFileSync(join(ROOT, PAGE), 'utf8')) ?? []
-    demand(await n2.must(lines.replace('shop', 'notes')), /volume:named/)
+    const script = `${lines}cat btrfs/live/volumes/named/file`
+      .replace('shop', 'notes')
+      .replaceAll('live', 'snapshots/$(ls btrfs/snapshots | tail -1)')
+    demand(await n2.must(script), /volume:named.*onetwo$/s)
   },
 }
