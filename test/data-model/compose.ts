@@ -60,6 +60,8 @@ export interface Identity {
   readonly desk: string
   /** Where the user has moved its folder. */
   folder?: string
+  /** No network may span hosts when the project is split. */
+  readonly hasOnlyLocalNetworks?: boolean | undefined
 }
 
 /** A volume or folder under the name that a user knows from the Compose file. */
@@ -139,12 +141,17 @@ export function composeFile(project: Identity, spec: Spec): string {
   )
   const restart = 'unless-stopped'
   // A network of its own makes each start much slower, so only the second project of a sequence has one.
-  const network = (mode: string): object => (project.name.endsWith('b') ? {} : { network_mode: mode })
+  const hasNetwork = project.name.endsWith('b')
+  const network = (mode: string): object => (hasNetwork ? {} : { network_mode: mode })
+  // In a split project, a network spans hosts unless it has a fixed subnet and only one group uses it.
+  const local = { default: { ipam: { config: [{ subnet: `10.50.${project.port % 256}.0/24` }] } } }
+  const offline = project.hasOnlyLocalNetworks ? { network_mode: 'none' } : network('none')
   const file = {
+    ...(hasNetwork && project.hasOnlyLocalNetworks && { networks: local }),
     services: {
       db: service('db', { ...network('bridge'), restart, ports: [`${project.port}:80`] }),
-      web: service('web', { ...network('none'), restart, environment: { REVISION: String(revision) } }),
-      ...(hasJob && { job: service('job', { ...network('none'), command: ['true'] }) }),
+      web: service('web', { ...offline, restart, environment: { REVISION: String(revision) } }),
+      ...(hasJob && { job: service('job', { ...offline, command: ['true'] }) }),
       ...(logins.includes('path') && {
         guard: { ...guardService(project, spec), ...network('bridge'), restart },
       }),

@@ -119,9 +119,14 @@ export async function playTogether(
 /** Returns false if the step does not apply. */
 async function playOne(play: Play, [name, letter, ...more]: Step): Promise<unknown> {
   if (name === 'new') {
-    const port = play.nextPort()
+    const [port, { hasOnlyLocalNetworks }] = [play.nextPort(), play.cluster.rig]
     play.edit(
-      play.model.addProject(letter, { name: `${play.prefix}${letter}`, port, desk: more[0] ?? 'n1' }),
+      play.model.addProject(letter, {
+        name: `${play.prefix}${letter}`,
+        port,
+        desk: more[0] ?? 'n1',
+        hasOnlyLocalNetworks,
+      }),
       {},
     )
     return false

@@ -108,7 +108,13 @@ async function rename(play: Play, old: Project): Promise<unknown> {
   if (model.projects.size >= PROJECTS_MAX || !(await stop(play, old)).isDone) return false
   const [letter, from] = [old.name.slice(-1), folderOf(old)]
   const name = `${old.name.slice(0, -1)}r${letter}`
-  const identity = { name, desk: old.desk, port: play.nextPort(), folder: `${dirname(from)}/${name}` }
+  const identity = {
+    name,
+    desk: old.desk,
+    port: play.nextPort(),
+    folder: `${dirname(from)}/${name}`,
+    hasOnlyLocalNetworks: old.hasOnlyLocalNetworks,
+  }
   const desk = play.cluster.host(old.desk)
   await play.shell(desk, `mv ${from} ${identity.folder}; sync`)
   model.projects.set(old.name, old)

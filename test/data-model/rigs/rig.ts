@@ -30,6 +30,8 @@ export interface Rig {
   readonly hosts: readonly Host[]
   /** Whether an agent takes its level from the variable `SIMULATED_LEVEL`. */
   readonly hasLevels?: true
+  /** No network of Docker can span these hosts. */
+  readonly hasOnlyLocalNetworks?: true
   /** Asks a port of a host over HTTP, from a machine beside the hosts. @throws HttpRequestError */
   get(host: Host, port: number, path: string, headers: Record<string, string>): Promise<HttpResponse>
   /** Sets the clock that the agent of a host has from its next start on ahead by so many days. */
