@@ -1,9 +1,10 @@
 /* What the operations of the meddling user have in common. */
 
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { posix } from 'node:path'
 import { type Mount, nameOf } from './compose.ts'
 import type { Project } from './model.ts'
-import { onHost } from './observe.ts'
+import { list, onHost } from './observe.ts'
 import type { Sketch } from './operation.ts'
 import { violation } from './oracle.ts'
 import type { Play } from './play.ts'
@@ -77,7 +78,10 @@ export const SERVED = new WeakMap<Play, Set<{ readonly host: Host; readonly file
 export function checkServers(play: Play): void {
   const served = SERVED.get(play) ?? new Set()
   for (const each of served) {
-    if (!each.host.isOn || existsSync(onHost(each.host, each.file))) continue
+    if (!each.host.isOn) continue
+    // A simulated host also shows a mount over the renamed folder under the server's own path.
+    const isAlone = list(onHost(each.host, posix.join(each.file, '../..'))).length === 1
+    if (isAlone && existsSync(onHost(each.host, each.file))) continue
     play.report(violation('2', 'server', `the file server of ${each.host.name} has lost ${each.file}`))
     served.delete(each)
   }

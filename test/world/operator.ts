@@ -90,3 +90,21 @@ export async function untroubled(server: Server): Promise<void> {
 export function commandsIn(text: string): string[] {
   return text.match(/(?<=`(?:sudo )?constellation )[^`]+/g) ?? []
 }
+
+/** Runs a command on a terminal, and types the next answer at each question. Returns its exit code and the screen. */
+export async function onTerminal(
+  { host }: Server,
+  words: string,
+  answers: string[],
+): Promise<[number | null, string]> {
+  const process = host.spawn(['constellation', ...words.split(' ')])
+  let screen = ''
+  Object.assign(process.stdin, { isTTY: true, setRawMode: () => process.stdin })
+  for (const stream of [process.stdout, process.stderr])
+    Object.assign(stream, { isTTY: true }).on('data', (text) => {
+      screen += text
+      if (/It is not shown|\[y\/n\]/i.test(text))
+        process.after(1, () => process.stdin.write(`${answers.shift()}\n`))
+    })
+  return [(await process.ended()).code, screen]
+}

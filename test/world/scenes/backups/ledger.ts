@@ -52,6 +52,7 @@ export function ledgerFile(more: Record<string, unknown> = {}): Exclude<ComposeF
 export class Ledger extends Project {
   readonly #servers: readonly Server[]
   #notes = ONE_VOLUME
+  #mayRunTwice = false
   readonly #listeners = new Set<(step: string, server: Server) => void>()
 
   constructor(servers: readonly Server[], name = 'ledger') {
@@ -61,7 +62,7 @@ export class Ledger extends Project {
       const docker = dockerOf(server.host)
       docker.onEvent(({ Type, Action, Actor: { ID, Attributes } }) => {
         if (Type !== 'container' || !['start', 'kill'].includes(Action)) return
-        if (this.running().filter((each) => each.includes(' db ')).length > 1)
+        if (!this.#mayRunTwice && this.running().filter((each) => each.includes(' db ')).length > 1)
           server.host.world.fail(new Error(`the project runs twice: ${this.running()}`))
         const what =
           COMMAND_LABEL in Attributes
@@ -70,6 +71,11 @@ export class Ledger extends Project {
         for (const hear of [...this.#listeners]) hear(`${Action} ${what}`, server)
       })
     }
+  }
+
+  /** For a scene in which the product has warned of them. */
+  allowTwoCopies(): void {
+    this.#mayRunTwice = true
   }
 
   /** Deploys it on a host with a secret, and writes the word `saved`. Each further mount makes backups and restores cost more. */

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import type {
   BackedUpProjects,
@@ -5,6 +6,8 @@ import type {
 } from '../../../../agent/features/projects/api/backups/answers.ts'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
+import type { Server } from '../../cluster.ts'
+import { said, shows } from '../../operator.ts'
 import { beforeRestic, DISK, type Ledger, newCluster, plugDisk, withLedger } from './ledger.ts'
 import { StoredBackups } from './stored.ts'
 
@@ -65,10 +68,14 @@ t.test('one cluster at a time writes to a repository', async (t) => {
     plugDisk(second.server, plugDisk(n1))
     await first.open(n1)
     t.match(await first.protect(DISK, '--every 6h --keep 3d --verify-every never'), 'Done: backup')
-    t.match(await second.run('restore', `--from ${DISK} --password-file -`), {
-      code: 0,
-      err: /every 6\s+hours.*belong\s+to\s+another\s+cluster/s,
-    })
+    t.match(
+      await second.run('restore', `--from ${DISK} --password-file -`),
+      {
+        code: 0,
+        err: /every 6\s+hours.*belong\s+to\s+another\s+cluster/s,
+      },
+      'the restore brings the schedule back',
+    )
     t.match(await resumedTargets(second), [{ everyMs: 21_600_000, keep: { daily: 3 } }])
     const foreign = { code: 1, err: /another cluster owns/ }
     t.match(await first.run('backup'), foreign, safety('the former owner stops'))
@@ -89,5 +96,43 @@ t.test('one cluster at a time writes to a repository', async (t) => {
       safety('it has neither added nor removed a backup'),
     )
     t.match(await first.run('backup', '--verify'), { code: 0 }, safety('the new backup is whole'))
+  })
+})
+
+t.test('a host that boots alone waits for the one that could have restored its project', async (t) => {
+  await withLedger(2, async (ledger, [n1, n2]) => {
+    await ledger.open(n1)
+    await ledger.protect('n2')
+    n2.host.powerOff()
+    n1.host.powerOff()()
+    await sleep(30_000)
+    t.strictSame(ledger.running(), [], safety('nothing starts on data that may be outdated'))
+    n2.host.boot()
+    t.equal(await until(() => ledger.word(), { within: 60_000 }), 'saved')
+  })
+})
+
+t.test('a restore passes over the later backup of a holder that was deposed', async (t) => {
+  await withLedger(2, async (ledger, [n1, n2], { network }) => {
+    plugDisk(n2, plugDisk(n1))
+    const service = { volumes: ['db:/volume', 'uploads:/uploads'] }
+    await ledger.open(n1, { service, flags: '--standby-on n2 --standby-exclude uploads' })
+    await ledger.copied()
+    await ledger.protect(DISK)
+    await ledger.reported(/^project-backup-incomplete: .*uploads/)
+    ledger.allowTwoCopies()
+    network.cut([n1.host])
+    await shows(n2, 'projects takeover ledger --yes', /exit 0$/)
+    const idOf = async (server: Server) =>
+      /(?<=backup )[\da-f]{8}\b/.exec(await server.must('projects backup ledger --yes'))?.[0]
+    // Its backup is refused once the repository has one of its successor.
+    n1.host.skewClock(60_000)
+    await idOf(n1)
+    const ofHolder = await idOf(n2)
+    t.match(
+      await said(n2, 'projects restore ledger'),
+      `from the backup ${ofHolder}`,
+      safety('it takes that of the present holder'),
+    )
   })
 })

@@ -6,6 +6,7 @@ import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
 import { foundCluster, Server } from '../../cluster.ts'
 import type { Finished } from '../../kernel/host.ts'
+import { onTerminal } from '../../operator.ts'
 import { app } from '../../project.ts'
 import { simulate } from '../../simulate.ts'
 import { visit } from '../../visitor.ts'
@@ -20,24 +21,6 @@ const SETTINGS = `x-constellation:
     timezone: Europe/Berlin
     backup: { to: "n2:${DISK}", at: "03:00", verify_every: never }
 `
-
-/** Runs a command on a terminal, and types the next answer at each question. Returns its exit code and the screen. */
-async function onTerminal(
-  { host }: Server,
-  words: string,
-  answers: string[],
-): Promise<[number | null, string]> {
-  const process = host.spawn(['constellation', ...words.split(' ')])
-  let screen = ''
-  Object.assign(process.stdin, { isTTY: true, setRawMode: () => process.stdin })
-  for (const stream of [process.stdout, process.stderr])
-    Object.assign(stream, { isTTY: true }).on('data', (text) => {
-      screen += text
-      if (/It is not shown|\[Y\/n\]/.test(text))
-        process.after(1, () => process.stdin.write(`${answers.shift()}\n`))
-    })
-  return [(await process.ended()).code, screen]
-}
 
 t.test('on a new cluster, an exported folder gives the same settings and the old data', async (t) => {
   await simulate(async (world) => {

@@ -160,10 +160,14 @@ t.test('data that were carried back to a former host count', async (t) => {
     await docker.ask('DELETE /volumes/ledger_db')
     await docker.ask('POST /volumes/create', { Name: 'ledger_db' })
     n1.host.writeFile(`${docker.volumeFolder('ledger_db')}/note`, 'by hand')
-    t.match(textOf(await n1.run('deploy /srv/ledger --dry-run')), {
-      code: 0,
-      text: /has data in .*ledger_db/,
-    })
+    t.match(
+      textOf(await n1.run('deploy /srv/ledger --dry-run')),
+      {
+        code: 0,
+        text: /has data in .*ledger_db/,
+      },
+      'the plan names them',
+    )
     await n1.must('projects remove ledger --yes')
     t.match(
       textOf(await ledger.tryDeploy(ledgerFile())),

@@ -5,6 +5,7 @@ import { gunzipSync } from 'node:zlib'
 import t from 'tap'
 import { safety } from '../../../safety.ts'
 import type { Program } from '../../kernel/process.ts'
+import { said } from '../../operator.ts'
 import { APPLICATION } from '../../programs/application.ts'
 import { dockerOf } from '../../programs/docker/docker.ts'
 import { registryOf } from '../../programs/docker/registry.ts'
@@ -164,5 +165,10 @@ t.test('a waiting canary holds up no backup', async (t) => {
     t.match(await ledger.detail(), { rollout: { step: 'waiting' }, copies: [{ state: 'ready' }] })
     t.match(await ledger.backups(), [{ version: 1 }])
     t.match(await n1.must('projects promote ledger'), 'Done')
+    t.match(
+      await said(n1, 'projects restore ledger'),
+      'version 2 may have migrated',
+      'a restore warns of its data',
+    )
   })
 })

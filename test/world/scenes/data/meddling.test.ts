@@ -79,6 +79,8 @@ t.test('a moved folder is followed', async (t) => {
     const shop = await withRows(world, 1, { 'files/first': '' })
     await shop.server.host.call(() => rename('/srv/shop', '/srv/moved'))
     await shop.server.must('deploy /srv/moved --name shop --yes')
+    await shop.server.must('projects stop shop')
+    t.match(await shop.server.run('projects start shop'), { code: 0 }, 'it starts on the moved folder')
     await shop.store('db', '/folder/later', 'later')
     t.strictSame(await rowsOf(shop), ['row', 'row'])
     t.equal(shop.server.host.readFile('/srv/moved/files/later'), 'later')

@@ -50,7 +50,7 @@ t.test('an update whose domain answers 500 goes back, unless the file forbids th
       /^Version 3 failed: .*not rolled back, because route_rollback is false\nVersion 3 still runs/m,
     )
     t.equal(await site.answers('shop.test/'), '500')
-    t.match(await n1.must('projects history shop'), /^3 .* current, failed: /m)
+    t.match(await n1.must('projects history shop'), /^3 .* current, failed: /m, 'the history marks it')
     await until(async () => /^shop +down /m.test((await n2.run('projects')).out), {
       why: 'another host calls it down',
     })
@@ -123,5 +123,24 @@ t.test('an application that hangs is not running', async (t) => {
     t.notMatch((await n2.run('status')).out, 'all well')
     t.match(await n2.must('projects restart shop'), 'healthy again: web')
     t.equal(await site.answers('shop.test/'), '200 one')
+  })
+})
+
+t.test('a slow site is checked too, and so is one that has only a path', async (t) => {
+  await withSite(1, async (site) => {
+    const [n1] = site.servers
+    await site.tryDeploy(fileOf('one', { PAGE_MS: '12000' }))
+    await site.tryDeploy(fileOf('two', { STATUS: '500' }))
+    t.strictSame(site.running(), ['n1 web 1'], 'the slow version is back')
+    await n1.must('projects remove shop --yes')
+
+    const labels = [
+      'traefik.enable=true',
+      'traefik.http.routers.web.rule=Host(`shop.test`) && PathPrefix(`/health`)',
+    ]
+    await site.deploy({ services: { web: app('path', { labels, healthcheck: { disable: true } }) } })
+    await site.ask('web', 'POST /health/500')
+    await sleep(10_000)
+    t.match((await n1.run('status')).out, /answers 500 to HEAD \/health/, 'an error at that path is reported')
   })
 })

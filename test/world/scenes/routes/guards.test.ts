@@ -6,9 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
+import { APP } from '../../programs/application.ts'
+import { dockerOf } from '../../programs/docker/docker.ts'
 import type { Image } from '../../programs/docker/image.ts'
 import { registryOf } from '../../programs/docker/registry.ts'
-import { app } from '../../project.ts'
+import { app, Project } from '../../project.ts'
 import { whileVisiting } from '../../visitor.ts'
 import { labelled, printed, userWith, withSite } from './site.ts'
 
@@ -78,6 +80,12 @@ t.test('a rollback by hand removes the service that has guarded a path, and clos
       'desk.n1.example.test/': '200 desk',
       'desk.test/admin': '503',
     }
+    t.match(
+      await n1.run('projects rollback shop'),
+      { err: /stays closed.*--yes/s },
+      'the rollback asks first',
+    )
+    if (site.running().length < 2) return
     const rollback = await whileVisiting(site.servers, paths, async () => {
       const said = printed(await n1.run('projects rollback shop --yes'))
       t.match(said, /is closed: desk.test\/admin keeps the middleware "desk-office"/)
@@ -97,7 +105,11 @@ t.test('a rollback by hand removes the service that has guarded a path, and clos
       await site.untilAnswers({ 'desk.test/': '200 desk' }, others)
       await site.until(({ summary }) => summary.ready === 1)
       const said = printed(await site.deployUnconfirmed({ services: { db } }))
-      t.match(said, /desk.test\/admin loses the middleware "desk-office".*--yes/s)
+      t.match(
+        said,
+        /desk.test\/admin loses the middleware "desk-office".*--yes/s,
+        'a deploy without the guard asks first',
+      )
     }
     const { pages } = await whileVisiting(site.servers, paths, restarts, RARELY)
     t.strictSame(pages, [], safety('nor after restarts, with or without a quorum'))
@@ -190,5 +202,52 @@ t.test('a rollback brings back no leaked password, no wider address list and no 
     t.strictSame((await whileVisiting(site.servers, formerWays, afterwards, RARELY)).pages, [], CLOSED)
     t.match(await site.deploy(first), /^Done/m)
     await site.untilAnswers({ 'ann:leaked@pw.test/': '200 safe' })
+  })
+})
+
+t.test('a guarded router that Traefik drops closes its path, and no other guard stands in', async (t) => {
+  await withSite(1, async (site) => {
+    const [n1] = site.servers
+    const routers = (name: string, guard: string, rule = '/admin') => [
+      `routers.${name}.rule=Host(\`${name}.test\`)`,
+      `routers.${name}-admin.rule=Host(\`${name}.test\`) && Path(\`${rule}\`)`,
+      `routers.${name}-admin.middlewares=${guard}`,
+    ]
+    const list = (name: string, range: string) => `middlewares.${name}.ipallowlist.sourcerange=${range}`
+    const [OFFICE, ALL] = ['192.0.2.0/24', '0.0.0.0/0']
+    const deploy = (name: string, labels: readonly string[]) =>
+      new Project(site.servers, name).tryDeploy({ services: { web: labelled(name, labels) } })
+    await deploy('payroll', [...routers('payroll', 'staff'), list('staff', OFFICE)])
+    const slip = labelled('slip', [...routers('slip', 'slip', 'admin'), list('slip', OFFICE)])
+    const door = labelled('door', [
+      ...routers('door', 'door'),
+      'routers.door-admin.entrypoints=wbe',
+      list('door', OFFICE),
+    ])
+    await dockerOf(n1.host).ask(`POST /images/create?fromImage=${APP}`)
+    site.write({ services: { slip, door } })
+    await n1.host.must(['docker-compose', 'up', '-d'], { cwd: site.folder })
+    await site.untilAnswers({ 'slip.test/': '200 slip', 'door.test/': '200 door' })
+    t.equal(await site.answers('slip.test/admin'), '503', safety('a refused rule closes its path'))
+    t.equal(await site.answers('door.test/admin'), '503', safety('a wrong entry point closes its path'))
+
+    await deploy('open', [...routers('open', 'staff'), list('staff', ALL)])
+    await deploy('third', routers('third', 'staff'))
+    await n1.must('settings set providers.traefik.grace 2s')
+    await n1.must('projects remove payroll --yes')
+    await sleep(10_000)
+    t.equal(
+      await site.answers('third.test/admin'),
+      '503',
+      safety('an ambiguous name does not get the guard that remains'),
+    )
+
+    await deploy('third', [...routers('third', 'staff').slice(0, 1)])
+    await deploy('heir', ['routers.third-admin.rule=Host(`heir.test`)'])
+    t.match(
+      printed(await n1.run('projects rollback third 1 --yes --detach')),
+      /now has one of that name/,
+      "a rollback takes no other project's router",
+    )
   })
 })

@@ -2,6 +2,7 @@
 /* One process plays all scenes of standbys, because loading the product and compiling it costs as much as three of them. */
 
 import './confirmed.ts'
+import './neighbours.ts'
 import './planned.ts'
 import './takeovers.ts'
 import './failed-starts.ts'

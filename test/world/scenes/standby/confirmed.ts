@@ -3,7 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import { safety } from '../../../safety.ts'
-import { through, withConfirmingLedger } from './confirming.ts'
+import { said } from '../../operator.ts'
+import type { ComposeFile } from '../../project.ts'
+import { ROUTED_LEDGER, through, withConfirmingLedger } from './confirming.ts'
 
 /** The lease of a lost holder has long ended by then, and the standby's copy is not yet too old for a takeover without the option. */
 const NO_TAKEOVER_MS = 25_000
@@ -11,6 +13,17 @@ const NO_TAKEOVER_MS = 25_000
 t.test('a confirmed write is on the standby when its answer arrives, and outlives a power cut', async (t) => {
   await withConfirmingLedger(async (ledger) => {
     const [n1, n2, n3] = ledger.servers
+    const unasked = (file: ComposeFile): Promise<string> => {
+      ledger.write(file)
+      return said(n1, `deploy ${ledger.folder}`)
+    }
+    const { services, volumes } = ROUTED_LEDGER
+    const published = await unasked({ services: { db: { ...services.db, ports: ['8080:80'] } }, volumes })
+    if (!t.match(published, /--yes.*Loses: .*published port/, 'a port around the gate needs a confirmation'))
+      return
+    const without = await unasked({ services, volumes, 'x-constellation': { deploy: { standby: 'n3' } } })
+    if (!t.match(without, /--yes.*Loses: .*no longer confirmed/, 'the end of confirmed writes needs one'))
+      return
     for (const server of ledger.servers)
       t.ok(
         ledger.isCopied(n3, [await ledger.addRow(through(server))]),

@@ -1,0 +1,78 @@
+/* The passwords, targets and settings of backups, and what a restore warns of. */
+
+import t from 'tap'
+import type { BackupStatus } from '../../../../agent/features/projects/api/backups/answers.ts'
+import { safety } from '../../../safety.ts'
+import { said } from '../../operator.ts'
+import { app, type ComposeFile } from '../../project.ts'
+import { DISK, Ledger, plugDisk, withLedger } from './ledger.ts'
+import { PASSWORD } from './stored.ts'
+
+function fileOf(backup: object, service: object = {}, settings: object = {}): ComposeFile {
+  return {
+    services: { db: app(1, { volumes: ['db:/volume'], ...service }) },
+    volumes: { db: {} },
+    'x-constellation': {
+      deploy: { backup: { every: 'never', verify_every: 'never', ...backup }, ...settings },
+    },
+  }
+}
+
+t.test(
+  'overlapping deploys get one password, and a project keeps its own and its former target',
+  async (t) => {
+    await withLedger(1, async (own, servers) => {
+      const [n1] = servers
+      plugDisk(n1)
+      for (const folder of ['first', 'former']) n1.host.makeFolder(`${DISK}/${folder}`)
+      const both = ['blog', 'feeds'].map((name) => new Ledger(servers, name))
+      const outputs = await Promise.all(both.map((each) => each.deploy(fileOf({ to: `${DISK}/first` }))))
+      const passwords = outputs.join('\n').match(/(?<=^Password: )\S+/gm)
+      t.equal(passwords?.length, 1, safety('only one password is printed'))
+
+      await own.open(n1)
+      await own.protect(`${DISK}/former`)
+      await own.must('backup', `--to ${DISK}/first --every never --verify-every never`)
+      await own.must('backup', `--remove ${DISK}/former`)
+      await n1.must('recovery-kit kit.txt')
+      const kit = n1.host.readFile('/root/kit.txt')
+      t.equal(new Set(kit.match(/^ *Password: .*/gm)).size, 2)
+      const opened = await own.server.run(`projects backups ledger --from ${DISK}/first --password-file -`, {
+        input: PASSWORD,
+      })
+      t.match(opened, { code: 0 }, safety("the new target has the project's own password"))
+      t.match(
+        (await n1.run('projects backups ledger')).out,
+        `${DISK}/former`,
+        'the former target is still listed',
+      )
+    })
+  },
+)
+
+t.test('a backup has the settings of the last deploy that has succeeded', async (t) => {
+  await withLedger(1, async (ledger, [n1]) => {
+    plugDisk(n1)
+    await ledger.deploy(fileOf({ to: DISK, keep: '14d' }))
+    const broken = fileOf({ to: DISK, keep: '1d' }, { environment: { CRASH_MS: 100 } })
+    t.match(await ledger.tryDeploy(broken), { code: 1 })
+    const { targets } = await n1.api<BackupStatus>('projects/ledger/backups/policy')
+    t.match(targets, [{ keep: { daily: 14 } }], safety('a failed deploy shortens no retention'))
+
+    await ledger.deploy(fileOf({ to: DISK, keep: '9d' }))
+    await ledger.must('backup')
+    await n1.must('projects checkout ledger /srv/saved --at 0s')
+    t.match(
+      n1.host.readFile('/srv/saved/compose.yaml'),
+      '"9d"',
+      'the backup has the files without a version of their own',
+    )
+
+    await n1.must('access policy create hiding --rules -', { input: 'project "ledger" { policy = "deny" }' })
+    t.match(
+      await said(n1, 'projects restore ledger --as copy --yes'),
+      /would not hide its copy.*exit 1$/,
+      'a copy escapes no deny',
+    )
+  })
+})
