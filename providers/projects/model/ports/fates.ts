@@ -4,7 +4,7 @@ import { compareText } from '../../../../runtime/text.ts'
 import { isPublic } from '../../../node-facts/addresses.ts'
 import { projectOf } from '../groups.ts'
 import type { Project } from '../project.ts'
-import { versionOf } from '../record.ts'
+import { isRemoved, versionOf } from '../record.ts'
 import { claimsOf } from './claims.ts'
 import { divided, indexed, overlaps, type PortRange, sizeOf } from './ranges.ts'
 import { type OwnCause, type PortWish, portWishes } from './wishes.ts'
@@ -102,7 +102,7 @@ export function forwardedPorts(
   records: Iterable<Project>,
   floating: readonly string[],
 ): readonly ForwardedPort[] {
-  const byName = new Map([...records].map((record) => [record.name, record]))
+  const byName = new Map([...records].map((record) => [record.name, asRival(record)]))
   const fates = portFates(byName.values(), floating)
   const later = fates.flatMap((fate) => {
     const [record, first] = [byName.get(fate.record), byName.get(fate.takenBy ?? '')]
@@ -122,6 +122,12 @@ export function forwardedPorts(
       return { project, service, protocol, port, addresses, ...(rivalHosts.length > 0 && { rivalHosts }) }
     })
   })
+}
+
+/** A removed project has no claim, but its containers publish its ports until they have stopped. So it counts as the last in the queue. */
+function asRival(record: Project): Project {
+  const mayRun = isRemoved(record) && record.assignments.length > 0
+  return mayRun ? { ...record, wanted: 'stopped', portClaims: [] } : record
 }
 
 /** Tells whether the version that hosts are changing to lacks a port, as when its service passes to another group. */

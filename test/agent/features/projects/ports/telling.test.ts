@@ -98,6 +98,15 @@ t.test('two projects with one port are told, and the first one keeps its clients
     Array(2).fill({ ...kept, addresses: [] }),
     'also while it is stopped',
   )
+  const removing = (name, change = {}) =>
+    forwardedPorts(
+      records().map((each) => (each.name === name ? { ...each, wanted: 'removed', ...change } : each)),
+      [FLOATING],
+    ).map(({ project, rivalHosts }) => `${project} ${rivalHosts}`)
+  t.same(removing('shop'), ['blog n2', 'blog n2'], 'and until the containers of a removed project have gone')
+  t.same(removing('shop', { assignments: [] }), ['blog undefined', 'blog undefined'])
+  await start('shop', 'n2', compose, { forward: ['all'] })
+  t.same(removing('blog'), ['shop n1', 'shop n1'], 'a removed project gives up its place at once')
 })
 
 t.test('what-if judges each port by where the project and the address go', async (t) => {
