@@ -102,11 +102,11 @@ export function forwardedPorts(
   records: Iterable<Project>,
   floating: readonly string[],
 ): readonly ForwardedPort[] {
-  const byName = new Map([...records].map((record) => [record.name, asRival(record)]))
-  const fates = portFates(byName.values(), floating)
+  const byName = new Map([...records].map((record) => [record.name, record]))
+  const fates = portFates(byName.values().map(asRival), floating)
   const later = fates.flatMap((fate) => {
     const [record, first] = [byName.get(fate.record), byName.get(fate.takenBy ?? '')]
-    const isRival = record && first && projectOf(record) !== projectOf(first)
+    const isRival = record && first && !isRemoved(first) && projectOf(record) !== projectOf(first)
     const isAtFloating = fate.boundTo === undefined || floating.includes(fate.boundTo)
     return isRival && isAtFloating ? { ...fate, hosts: record.assignments.map(({ node }) => node) } : []
   })

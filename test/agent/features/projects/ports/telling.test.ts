@@ -105,6 +105,7 @@ t.test('two projects with one port are told, and the first one keeps its clients
     ).map(({ project, rivalHosts }) => `${project} ${rivalHosts}`)
   t.same(removing('shop'), ['blog n2', 'blog n2'], 'and until the containers of a removed project have gone')
   t.same(removing('shop', { assignments: [] }), ['blog undefined', 'blog undefined'])
+  t.same(removing('blog'), [], 'a removed project keeps no port from another')
   await start('shop', 'n2', compose, { forward: ['all'] })
   t.same(removing('blog'), ['shop n1', 'shop n1'], 'a removed project gives up its place at once')
 })
