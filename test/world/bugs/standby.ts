@@ -76,12 +76,12 @@ export const BUGS: readonly Bug[] = [
     says: /all groups go back/,
   },
   {
-    sentence: 'a release leaves the data away from the names that Compose uses',
+    sentence: 'a release lacks the last writes before the stop',
     edits: [
       {
-        file: 'providers/projects/data/release/hand-over.ts',
-        from: 'return bringUnderNames(host, withComposeNames(project), release, signal)',
-        to: 'return {}',
+        file: 'providers/projects/data/standby/conversion.ts',
+        from: "await copyAll(attempt, copies, { direction: 'out'",
+        to: "if (!isFinal) await copyAll(attempt, copies, { direction: 'out'",
       },
     ],
     scene: [FILE, '`release` hands'],
@@ -127,12 +127,12 @@ export const BUGS: readonly Bug[] = [
     sentence: 'a holder lets all answers pass',
     edits: [
       {
-        file: 'providers/projects/confirmation/rules.ts',
-        from: "return writes === 'alone' ? 'pass' : 'wait'",
-        to: "return 'pass'",
+        file: 'providers/projects/confirmation/held-writes.ts',
+        from: 'const wait = this.#begin(end)',
+        to: 'return end(true), () => {}\nconst wait = null',
       },
     ],
     scene: [FILE, 'under random faults'],
-    says: /no confirmed write is lost in a round/,
+    says: /no confirmed write is lost in a round|it is armed, and n\d lacks rows/,
   },
 ]
