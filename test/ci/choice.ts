@@ -4,14 +4,14 @@ import type { Part } from './shares.ts'
 
 /** By folders of the product, what the names of their tests with real parts contain. */
 const TOPICS: Readonly<Record<string, RegExp>> = {
-  'consensus/**': /consensus|etcd|voters|two-hosts|node-faults/,
+  'consensus/**': /consensus|etcd|two-hosts|node-faults/,
   'discovery/**': /mesh|\bnat\b|new-address|thirty|rented|healthy/,
   '{providers,agent/features}/certificates/**': /certificate|acme|http-01/,
   '{providers,agent/features}/floating-address/**': /floating-address|ports|--contender/,
   '{providers,agent/features}/projects/**': /project|daily|split|trust|stack|data-model/,
   '{providers,agent/features}/sources/**': /sources|files/,
   '{providers,agent/features}/traefik/**': /traefik|login|route|--contender/,
-  'providers/{pools,projects/data}/**': /standby|confirm|mounts|moved-folders|copiers|kernel|data-model/,
+  'providers/{pools,projects/data}/**': /standby|confirm|mounts|copiers|kernel|data-model/,
   'providers/{restic,projects/backups}/**': /backup|restic|database/,
   'agent/ui/**': /page|browser|people/,
   '{systemd,scripts/package}/**': /packages\/|shutdown/,

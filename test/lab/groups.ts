@@ -2,12 +2,11 @@
 
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { CONFIRM_GROUPS } from './confirm/groups.ts'
-import { DAILY, DAILY_GROUPS } from './daily/groups.ts'
+import { LAPTOP } from './daily/laptop.ts'
 import { LOGIN } from './login/group.ts'
 import { SHUTDOWN } from './ordinary/shutdown.ts'
 import { SICK } from './ordinary/sick.ts'
 import { SLOW } from './ordinary/slow.ts'
-import { TRUTH } from './ordinary/truth.ts'
 import { TWO_HOSTS } from './ordinary/two-hosts.ts'
 import { PEOPLE } from './people/group.ts'
 import { PORT_GROUPS } from './ports/groups.ts'
@@ -35,14 +34,12 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { name: SHUTDOWN.name, what: SHUTDOWN.what, groups: [SHUTDOWN] },
   { name: SICK.name, what: SICK.what, groups: [SICK] },
   { ...SPLIT, groups: SPLIT_GROUPS },
-  { ...DAILY, groups: DAILY_GROUPS },
-  ...[...CONFIRM_GROUPS, TWO_HOSTS, PUBLIC, ...PORT_GROUPS, PROVIDER, LOGIN, PEOPLE].map((group) => ({
+  ...[LAPTOP, ...CONFIRM_GROUPS, TWO_HOSTS, PUBLIC, ...PORT_GROUPS, PROVIDER, LOGIN, PEOPLE].map((group) => ({
     name: group.name,
     what: group.what,
     groups: [group],
   })),
   { ...TRUST, groups: TRUST_GROUPS },
-  { name: TRUTH.name, what: TRUTH.what, groups: [TRUTH] },
   { ...BACKUP, groups: BACKUP_GROUPS },
   { name: STACK.name, what: STACK.what, groups: [STACK] },
   { name: SLOW.name, what: SLOW.what, groups: [SLOW] },

@@ -5,8 +5,7 @@ import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-n
 
 const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
 const reason =
-  unavailable(['dockerd', 'containerd', 'traefik', 'docker', 'docker-registry', 'htpasswd', 'git']) ??
-  (hasCompose ? null : 'needs Compose 2 or later')
+  unavailable(['dockerd', 'containerd', 'traefik']) ?? (hasCompose ? null : 'needs Compose 2 or later')
 if (reason !== null) {
   const { default: t } = await import('tap')
   t.test('a login stands before a route', { skip: reason }, () => {})

@@ -54,9 +54,29 @@ export async function crown(server: Server): Promise<void> {
 }
 
 /** Runs a command, and returns all its output in one line that ends like `exit 1`. */
-export async function said(server: Server, words: string | readonly string[]): Promise<string> {
-  const { code, out, err } = await server.run(words)
+export async function said(server: Server, ...command: Parameters<Server['run']>): Promise<string> {
+  const { code, out, err } = await server.run(...command)
   return `${err} ${out} exit ${code}`.replace(/\s+/g, ' ').trim()
+}
+
+/** Starts a command that goes on for a while. `printed` returns all its output so far, and `ended` resolves with its exit code. */
+export function begin({ host }: Server, words: string) {
+  host.world.note(host.name, `$ constellation ${words} &`)
+  const process = host.spawn(['constellation', ...words.split(' ')], { cwd: '/root' })
+  let printed = ''
+  for (const stream of [process.stdout, process.stderr])
+    stream.setEncoding('utf8').on('data', (text: string) => {
+      printed += text
+      host.world.note(host.name, text)
+    })
+  process.stdin.end()
+  return {
+    process,
+    printed: () => printed,
+    prints: (pattern: RegExp) =>
+      until(() => pattern.test(printed), { why: () => [String(pattern), printed] }),
+    ended: async () => (await process.ended()).code,
+  }
 }
 
 /** Repeats a command until its output has all these patterns, and returns that output. */

@@ -5,7 +5,7 @@ import { COST } from './speed.ts'
 export const CONFIRM_GROUPS: readonly Group[] = [
   {
     name: 'confirm',
-    what: '--confirm-writes under each kind of fault, with a small application',
+    what: '--confirm-writes through the real Traefik and a power cut, with an application that never syncs',
     scenes: PROMISES,
   },
   {

@@ -6,6 +6,7 @@ import { SecureSite } from '../certificates/site.ts'
 import { SITE } from '../lab.ts'
 import { asLaptopUser, laptopOf } from '../machines/laptop.ts'
 import { nowMs } from '../machines/visitor.ts'
+import type { Group } from '../projects/groups.ts'
 import type { ProjectSite } from '../projects/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
 
@@ -69,7 +70,7 @@ async function deployTwice({ lab, options }: ProjectSite, secure: SecureSite): P
   await type('constellation settings unset certificates.email')
 }
 
-export const LAPTOP: readonly Scene<ProjectSite>[] = [
+const SCENES: readonly Scene<ProjectSite>[] = [
   {
     what: 'a context reaches the cluster through sudo, and a user without sudo is told the remedy',
     async play({ lab }) {
@@ -149,3 +150,9 @@ export const LAPTOP: readonly Scene<ProjectSite>[] = [
     },
   },
 ]
+
+export const LAPTOP: Group = {
+  name: 'daily-laptop',
+  what: 'a built HTTPS site from a machine with only ssh and the npm package',
+  scenes: SCENES,
+}

@@ -1,7 +1,6 @@
-/* Hosts shut down in order, one at a time and all together, while a visitor writes to Gitea. */
+/* The holder shuts down in order while a visitor writes to Gitea. */
 
 import { doesNotMatch, equal, match } from 'node:assert/strict'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../../runtime/errors.ts'
 import type { Host } from '../../real/hosts/host.ts'
 import { median } from '../../real/thirty/table.ts'
@@ -39,20 +38,8 @@ const WORKER = `services:
     command: [ sh, -c, "trap exit TERM; sleep 1d & wait" ]
 `
 
-type Role = 'holder' | 'standby' | 'third'
-
-/** After how many seconds each host is told to power off, and the order of the boots. */
-const UPS_CASES: readonly { readonly off: Record<Role, number>; readonly boots: readonly Role[] }[] = [
-  { off: { holder: 0, standby: 0, third: 0 }, boots: ['standby', 'third', 'holder'] },
-  { off: { third: 0, standby: 3, holder: 12 }, boots: ['holder', 'standby', 'third'] },
-  { off: { holder: 0, third: 2, standby: 4 }, boots: ['third', 'holder', 'standby'] },
-  { off: { holder: 0, standby: 0, third: 0 }, boots: ['holder', 'third', 'standby'] },
-  { off: { holder: 0, third: 5, standby: 10 }, boots: ['standby', 'holder', 'third'] },
-  { off: { standby: 0, holder: 3, third: 6 }, boots: ['third', 'standby', 'holder'] },
-]
-
 const SHUTDOWNS: Scene<ProjectSite> = {
-  what: 'a reboot or poweroff of the holder costs no more than `projects move`, and that of all hosts needs no command; no write is lost',
+  what: 'a reboot or poweroff of the holder costs no more than `projects move`, and loses no write',
   async play(site) {
     using gitea = new Gitea(site)
     await site.write('ledger', { 'compose.yaml': LEDGER })
@@ -60,13 +47,8 @@ const SHUTDOWNS: Scene<ProjectSite> = {
     await site.command('deploy ./ledger --on n2 --detach')
     await site.command('deploy ./worker --on n2,n3 --copies 1 --detach')
     await gitea.start()
-    const cases = UPS_CASES.slice(0, site.options.small ? 3 : undefined)
     const failures: string[] = []
-    for (const part of [
-      restartUnits,
-      shutDownHolders,
-      ...cases.map((each) => () => shutDownAll(gitea, each)),
-    ])
+    for (const part of [restartUnits, shutDownHolders])
       await part(gitea).catch(async (error) => {
         failures.push(messageOf(error))
         site.options.tell(`${messageOf(error)}${await site.report()}`)
@@ -80,7 +62,7 @@ const SHUTDOWNS: Scene<ProjectSite> = {
 
 export const SHUTDOWN: Group = {
   name: 'shutdown',
-  what: '`systemctl reboot` and `poweroff` of the holder, and of all hosts',
+  what: '`systemctl reboot` and `poweroff` of the holder',
   isTimed: true,
   scenes: [SHUTDOWNS],
 }
@@ -123,37 +105,6 @@ async function shutDownHolders(gitea: Gitea): Promise<void> {
   const text = `Gitea is down ${seconds(median(gaps))} for a shutdown, and ${seconds(move.gapMs)} for a move`
   site.options.tell(text)
   if (median(gaps) > NOISE * move.gapMs) site.missedTimes.push(text)
-}
-
-async function shutDownAll(gitea: Gitea, { off, boots }: (typeof UPS_CASES)[number]): Promise<void> {
-  const { site, watch } = gitea
-  const { holder, standby, epoch } = await gitea.armed()
-  const hosts = { holder, standby, third: site.lab.hosts[0] }
-  const isAtOnce = Object.values(off).every((delay) => delay === 0)
-  const changes = watch.changes.length
-  await gitea.losesNothing(
-    `poweroff after ${JSON.stringify(off)} s, boots of ${boots.join(', ')}`,
-    async () => {
-      await Promise.all(
-        boots.map((role) => sleep(2000 + off[role] * 1000).then(() => hosts[role].powerOff())),
-      )
-      if (isAtOnce) equal(watch.changes.length, changes + 1, 'Gitea has done more than stop')
-      for (const role of boots) {
-        if (isAtOnce && role === 'holder' && role === boots.at(-1))
-          await eventually(
-            'the standby waits for the holder',
-            async () => equal((await gitea.shown())?.state, 'waiting'),
-            180_000,
-          )
-        await hosts[role].boot()
-      }
-      await gitea.armed()
-    },
-  )
-  for (const host of site.lab.hosts) await tellHandOver(site, host)
-  await requireReturn(gitea)
-  const moves = (await gitea.armed()).epoch - epoch
-  if (moves > (isAtOnce ? 0 : 1)) throw new Error(`Gitea has moved ${moves} times`)
 }
 
 /** Types `systemctl reboot`, and waits until the host has booted again. */

@@ -1,11 +1,10 @@
 import { GITEA } from '../gitea/scenes.ts'
 import type { Scene } from '../scenes.ts'
 import { NEXT_HOLDER } from '../trust/what-if.ts'
-import { ACCESS } from './access.ts'
 import { COMMANDS } from './commands.ts'
 import { DATA } from './data.ts'
 import { EXAMPLES } from './examples.ts'
-import { HTTPS, UPDATES } from './first.ts'
+import { UPDATES } from './first.ts'
 import { ONCE } from './once.ts'
 import { PAGE } from './page.ts'
 import { PRIVATE_IMAGE } from './private-image.ts'
@@ -42,7 +41,7 @@ export const GROUPS: readonly Group[] = [
   { name: 'projects-page', what: 'the life of a project in the web UI, with Chromium', scenes: PAGE },
   {
     name: 'projects-data',
-    what: 'a database is adopted, loses its host, and moves under faults',
+    what: 'a database of 1 GB is adopted and moved',
     scenes: DATA,
   },
   {
@@ -63,10 +62,8 @@ export const GROUPS: readonly Group[] = [
   },
   {
     name: 'projects-commands',
-    what: 'docs/guides/website.md, logs, and watching under faults',
+    what: 'the deploys of docs/guides/website.md',
     scenes: COMMANDS,
   },
-  { name: 'projects-access', what: 'who may deploy, with access control and without', scenes: ACCESS },
   { name: 'projects-examples', what: 'the projects of examples/ that are not split', scenes: EXAMPLES },
-  { name: 'projects-https', what: 'one command for an HTTPS site, with pebble and BIND', scenes: HTTPS },
 ]

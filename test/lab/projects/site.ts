@@ -69,12 +69,6 @@ export class ProjectSite {
     return Object.fromEntries(found.filter(([, ids]) => ids.length > 0))
   }
 
-  /** Deletes volumes of a stopped project. The agent stands still meanwhile, since it would create their anchor again. */
-  async deleteVolumes(host: Host, names: string): Promise<void> {
-    await host.must(`systemctl kill -s STOP constellation; trap 'systemctl kill -s CONT constellation' EXIT
-      docker ps -aq --filter label=io.constellation.anchor | xargs -r docker rm -f; docker volume rm ${names}`)
-  }
-
   /** Waits until each host knows three living voters. */
   async voters(): Promise<void> {
     await eventually('three hosts vote', async () => {

@@ -6,7 +6,6 @@ import { asAdmin, quoted } from '../lab.ts'
 import { eventually } from '../scenes.ts'
 import type { ProjectSite } from './site.ts'
 
-/** It takes its time to start and to stop, so that a fault can meet each step of a move. */
 const PROGRAM = `echo start >>/db/log; trap 'sleep 2; echo stop >>/db/log; exit' QUIT; sleep 2; touch /tmp/up; while :; do sleep 1; done`
 const DB = {
   image: 'nginx',

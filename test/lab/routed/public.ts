@@ -23,8 +23,6 @@ export const PUBLIC = routedGroup(
       play: publicPort,
     },
     { what: 'doctor names a route in clear text, until it uses a tunnel', play: clearText },
-    { what: 'a rollback opens neither the domain nor the port behind a login', play: rollback },
-    { what: '--on all adopts a server with another password only when told, with its data', play: adoption },
     { what: 'a host whose firewall keeps visitors out leaves the zone', play: closedEntrance },
     { what: 'a drain ends when the resolver has forgotten the host, whose proxy still serves', play: drain },
   ],
@@ -116,39 +114,6 @@ async function clearText(site: ProjectSite): Promise<void> {
   await site.well()
 }
 
-async function rollback(site: ProjectSite): Promise<void> {
-  const answers = () => Promise.all([`${N2}:8082`, N1].map((place) => statusAt(site, place, `shop.${ZONE}`)))
-  await site.write('.', {
-    'shop/compose.yaml': 'services: { web: { image: nginx, ports: ["8082:80"] } }\n',
-    'office.yaml': 'office: { ipAllowList: { sourceRange: [192.0.2.0/24] } }\n',
-  })
-  await site.command(`deploy ./shop --on n2 --domain shop.${ZONE}`)
-  await eventually('both ways are open', async () => assert.deepEqual(await answers(), ['200', '200']))
-  await site.command('traefik middlewares set office.yaml')
-  await site.command('deploy ./shop --middleware office --unpublish')
-  await site.command('projects rollback shop 1')
-  assert.deepEqual(await answers(), ['000', '403'])
-  await site.command('projects remove shop --yes')
-}
-
-async function adoption(site: ProjectSite): Promise<void> {
-  const [n1, n2] = site.lab.hosts
-  const file = `services: { db: { image: nginx, env_file: .env, volumes: ["/srv/own:/own", "/srv/empty:/empty"] } }`
-  for (const host of [n1, n2])
-    await host.must(`mkdir -p /srv/same /srv/own; cd /srv/same; echo ${host.name} > /srv/own/owner
-      echo '${file}' > compose.yaml; echo DB_PASSWORD=secret-of-${host.name} > .env; docker compose up -d`)
-  const first = await shown(site, n1, 'deploy /srv/same --on all', 75)
-  assert.match(first, /Not done: .*not\s+on\s+every\s+host\s+yet:\s+n2: .*DB_PASSWORD/s)
-  assert.doesNotMatch(first, /secret-of|^Done/m)
-  await eventually('status names the waiting host', async () =>
-    assert.match((await n1.run('constellation status')).out, /"same" could not start on n2/),
-  )
-  assert.doesNotMatch(await shown(site, n1, 'deploy /srv/same --adopt n2'), /on every host yet/)
-  const copy = '$(docker ps -q --filter label=constellation.project=same)'
-  assert.equal((await n2.must(`docker cp ${copy}:/own/owner - | tar -xO`)).trim(), 'n2')
-  await site.command('projects remove same --yes')
-}
-
 async function closedEntrance(site: ProjectSite): Promise<void> {
   const [n1, , n3] = site.lab.hosts
   const rule = 'INPUT -i eth0 -p tcp -m multiport --dports 80,443 -j DROP'
@@ -193,9 +158,9 @@ function awaitEntrances(site: ProjectSite, ...names: string[]): Promise<void> {
 }
 
 /** Returns the HTTP status that the visitor gets; `000` without an answer. */
-function statusAt(site: ProjectSite, place: string, name = NAME): Promise<string> {
+function statusAt(site: ProjectSite, place: string): Promise<string> {
   return runIn(
     internetOf(site).enterVisitor,
-    `curl -s -m 3 -o /dev/null -w '%{http_code}' -H 'Host: ${name}' http://${place}/ || :`,
+    `curl -s -m 3 -o /dev/null -w '%{http_code}' -H 'Host: ${NAME}' http://${place}/ || :`,
   )
 }

@@ -4,22 +4,14 @@ import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import type { Contender, Found } from '../contender.ts'
 import { api } from '../contenders/constellation.ts'
-import { COMPOSE_FILE, type Lab, SITE } from '../lab.ts'
+import { SITE } from '../lab.ts'
 import { cost, FEW_FAIL, type Row, type Target, timed } from '../row.ts'
 import { cableBack } from './cable-back.ts'
 
 const TRAEFIK = 'constellation-traefik'
 const TRAEFIK_FILE = '/etc/constellation/traefik/traefik.yml'
-const STOP_COPY = `docker compose -f ${COMPOSE_FILE} stop`
 const NO_ROUTES = ['traefik-not-fetching']
 const NO_QUORUM = ['no-quorum']
-
-type Act = (lab: Lab) => Promise<unknown>
-/** Docker learns nothing of such a signal. */
-const signalCopies =
-  (signal: string): Act =>
-  (lab) =>
-    lab.onAll(`kill -${signal} $(docker top $(docker compose -f ${COMPOSE_FILE} ps -q) -o pid | tail -n +2)`)
 
 /** These rows throw if that does not happen. */
 const reaches = (text: string): Target => ({ text, isMet: () => true })
@@ -44,30 +36,6 @@ const SCENARIOS: readonly Row[] = [
     causes: NO_ROUTES,
     isFor: ({ access }) => access === 'on',
     play: spoilHolder('s/:8500/:8599/', NO_ROUTES),
-  },
-  {
-    name: 'access-enable',
-    what: '`access enable` while no Traefik has a token, then a copy stops',
-    target: reaches('a warning before; status names it'),
-    causes: ['traefik-refused'],
-    isFor: ({ access }) => access === 'off',
-    async play(lab, { explanations }) {
-      const [n1, n2] = lab.hosts
-      await using _ = await editTraefik(lab.hosts, 's/Authorization/X-Unused/')
-      await lab.whole()
-      await using _access = {
-        [Symbol.asyncDispose]: async () => void (await n1.must('constellation access disable')),
-      }
-      let namedMs = Number.NaN
-      const figures = await cost(lab, async () => {
-        const { err } = await n1.run('constellation access enable')
-        if (!/polls n\d without a token/.test(err)) throw new Error(`access enable does not warn:\n${err}`)
-        namedMs = await timed(() => named(n1, ['traefik-refused']))
-        await n2.must(STOP_COPY)
-        await Promise.any([lab.visitor.served(3000), explanations.next()])
-      })
-      return { ...figures, namedMs }
-    },
   },
   {
     name: 'new-address',
@@ -113,34 +81,22 @@ const SCENARIOS: readonly Row[] = [
     isFor: ({ access, name }) => access === 'off' || name === 'tunnels',
     play: cableBack,
   },
-  outage('all-hung', 'all copies hang', ['server-failing'], signalCopies('STOP'), signalCopies('CONT')),
-  outage('all-copies', 'all copies stop', ['check-failing', 'no-server'], (lab) => lab.onAll(STOP_COPY)),
-  outage('all-traefiks', 'all Traefiks stop', ['entry-down', 'traefik-not-fetching'], (lab) =>
-    lab.onAll(`docker stop ${TRAEFIK}`),
-  ),
-  outage('no-quorum', 'the cables of both other hosts', NO_QUORUM, async (lab) => {
-    for (const host of lab.others(await lab.holder())) await host.pullCable()
-  }),
-]
-
-export const FAULTS: readonly Row[] = SCENARIOS.map((row) => ({ isOnce: true, isFor: isOurs, ...row }))
-
-/** A row in which nobody can serve the visitor. `undo` is for what `Lab.mend` does not repair. */
-function outage(name: string, what: string, causes: string[], act: Act, undo?: Act): Row {
-  return {
-    name,
-    what,
-    causes,
+  {
+    name: 'no-quorum',
+    what: 'the cables of both other hosts',
     target: reaches('status names it'),
+    causes: NO_QUORUM,
     // The run is shortest if the other Constellation plays `cable-back` meanwhile.
     isFor: ({ access }) => access === 'on',
     async play(lab, { explanations }) {
-      await act(lab)
-      await explanations.next().finally(() => undo?.(lab))
+      for (const host of lab.others(await lab.holder())) await host.pullCable()
+      await explanations.next()
       return { returnMs: await timed(() => lab.mend()) }
     },
-  }
-}
+  },
+]
+
+export const FAULTS: readonly Row[] = SCENARIOS.map((row) => ({ isOnce: true, isFor: isOurs, ...row }))
 
 /** Leaves the holder's Traefik without routes. Its host must lose the address, and must not keep it after `leases move`. */
 function spoilHolder(sed: string, codes: readonly string[]): Row['play'] {
@@ -150,7 +106,7 @@ function spoilHolder(sed: string, codes: readonly string[]): Row['play'] {
     await using undo = new AsyncDisposableStack()
     let namedMs = Number.NaN
     const figures = await cost(lab, async () => {
-      undo.use(await editTraefik([host], sed))
+      undo.use(await editTraefik(host, sed))
       namedMs = await timed(() => named(witness, codes, host))
       await lab.visitor.served(1000)
       await witness.run(`constellation leases move lb_leader ${host.name}`)
@@ -161,14 +117,14 @@ function spoilHolder(sed: string, codes: readonly string[]): Row['play'] {
   }
 }
 
-/** Edits the static configuration of Traefiks and restarts them, one after the other. Disposal takes that back. */
-async function editTraefik(hosts: readonly Host[], sed: string): Promise<AsyncDisposable> {
+/** Edits the static configuration of a Traefik and restarts it. Disposal takes that back. */
+async function editTraefik(host: Host, sed: string): Promise<AsyncDisposable> {
   // The file is written in place, because the container may have mounted just that file.
   const restartWith = async (edit: string): Promise<void> => {
-    for (const host of hosts) await host.must(`${edit} >${TRAEFIK_FILE}; docker restart ${TRAEFIK}`)
+    await host.must(`${edit} >${TRAEFIK_FILE}; docker restart ${TRAEFIK}`)
   }
   await restartWith(`cp ${TRAEFIK_FILE} /root/sound.yml; sed '${sed}' /root/sound.yml`)
-  for (const host of hosts) await host.must(`! cmp -s ${TRAEFIK_FILE} /root/sound.yml`)
+  await host.must(`! cmp -s ${TRAEFIK_FILE} /root/sound.yml`)
   return { [Symbol.asyncDispose]: () => restartWith('cat /root/sound.yml') }
 }
 

@@ -1,5 +1,5 @@
 /* The projects of networks.ts lose their quorum, are rebooted and removed. Another one is split and made whole again. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import type { ProjectSite } from '../projects/site.ts'
 import { reboot } from '../rented/site.ts'
 import { eventually, type Scene } from '../scenes.ts'
@@ -61,6 +61,27 @@ export const LIFE: readonly Scene<ProjectSite>[] = [
       await expect(['n1', 'n3'])
       await deploy(site, 'jotter', notes, '--ungroup')
       await expect(['n2'])
+    },
+  },
+  {
+    what: 'a split project is down while the link of its network is',
+    async play(site) {
+      const [n1] = site.lab.hosts
+      const shows = (words: string, expected: RegExp) =>
+        eventually(`${words} shows ${expected}`, async () =>
+          match(await site.command(`${words} || :`), expected),
+        )
+      await deploy(site, 'pair', { services: { db: server(), web: server() } }, '--on db=n1 --on web=n3')
+      await shows('projects', /^pair +running/m)
+      // The agent would mend a stopped or paused link at once, but it waits for one that hangs.
+      const pids = await n1.must(
+        'for link in $(docker ps -qf label=io.constellation.link); do docker top $link -o pid | tail -n +2; done | xargs',
+      )
+      await n1.must(`kill -STOP ${pids}`)
+      await shows('status', /^pair is down: db: n1: the link/m)
+      await n1.run(`kill -CONT ${pids}`)
+      await shows('projects', /^pair +running/m)
+      await site.command('projects remove pair --volumes --yes')
     },
   },
   {

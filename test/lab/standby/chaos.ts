@@ -15,7 +15,7 @@ import { Gitea, lossMsOf } from './gitea.ts'
 const LOSS_MS_MAX = 10_000
 const DURING_MOVE = 'during a move'
 /** Returns the command that sends a signal to the agent alone. */
-export const signal = (name: string): string => `systemctl kill --kill-whom=main -s ${name} constellation`
+const signal = (name: string): string => `systemctl kill --kill-whom=main -s ${name} constellation`
 
 const FAULTS: readonly (readonly [string, (host: Host) => Promise<unknown>])[] = [
   ['killed agent', (host) => host.must(signal('KILL'))],

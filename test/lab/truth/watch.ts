@@ -51,11 +51,6 @@ export class TruthWatch {
     this.#now = now
   }
 
-  /** How many answers it has judged since the last `take`. */
-  get judged(): number {
-    return this.#judged
-  }
-
   /** Call it at the end of each request. */
   see(attempt: VisitAttempt): void {
     const { site, address, at, endedAt, failure } = attempt

@@ -5,7 +5,7 @@ import type { DrillReport } from '../../../../agent/features/reboot/drill/answer
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
 import type { Server } from '../../cluster.ts'
-import { said } from '../../operator.ts'
+import { begin, mend, said, shows, systemctl } from '../../operator.ts'
 import { app, Project } from '../../project.ts'
 import { labelled, withSite } from '../routes/site.ts'
 import { ROUTED_LEDGER, through } from '../standby/confirming.ts'
@@ -87,3 +87,71 @@ t.test(
     })
   },
 )
+
+t.test('a drill needs consent and a sound cluster, and ends when somebody interferes', async (t) => {
+  await withSite(3, async (site) => {
+    const [n1, n2, n3] = site.servers
+    const put = (path: string, body: object = {}) =>
+      n1.ask(path, { method: 'PUT', body: JSON.stringify(body) })
+    const drill = (server = n1, flags = '--for 1h') => said(server, `drill n2 --yes ${flags}`)
+    const isOut = (server = n1) => until(async () => (await cordoned(server)) === 'n2')
+    await site.deploy({ services: { web: routed('shop') } }, '--on n1,n2')
+    await untilPossible(n1)
+    t.match(await said(n1, 'drill n2'), /quorum.*probes? 1 route.*add --yes.*exit 64$/)
+    t.match(await said(n1, 'drill n9'), /no host is called "n9".*exit 1$/)
+    t.match(await drill(n1, '--for 2h'), /exit 64$/)
+    t.match(await put('/api/v1/drill?node=n2&seconds=NaN'), { text: /seconds must be/ })
+    await put('/v1/agent/service/register', { Name: 'sick', Check: { TTL: '1h' } })
+    await shows(n1, 'drill n2', /shows 1 finding/)
+    t.match(await put('/api/v1/drill?node=n2'), { status: 409, text: /nothing has changed/ })
+    await put('/v1/agent/service/deregister/sick')
+    await put('/api/v1/reboot?ticket=a&timeout=30&phase=draining')
+    t.match(await drill(), /n1 holds the reboot lock.*exit 1$/)
+    await put('/api/v1/reboot?ticket=a&timeout=30&phase=returning')
+
+    await untilPossible(n1)
+    const passing = drill(n2, '--for 10s')
+    await isOut()
+    t.match(await said(n1, 'reboot --wait 0s -- true'), /the drill of n2 holds.*exit 75$/)
+    t.match(await drill(), /the drill of n2 holds.*exit 1$/)
+    await n1.must('snapshot save /root/drill.snap')
+    t.match(await passing, /passed: 1 route.*exit 0$/)
+    await n1.must('snapshot restore /root/drill.snap')
+    if (!t.notMatch(await said(n1, 'status'), / drill of |cordoned/, 'a snapshot brings no drill back'))
+      return
+
+    const interferences: readonly (readonly [asked: Server, act: () => Promise<unknown>, ending: RegExp])[] =
+      [
+        [n1, () => n1.run('uncordon n2'), /n2 is in service.*incomplete: somebody/],
+        [n2, () => systemctl(n1, 'stop'), /incomplete: the agent of n1 stops/],
+        [n1, () => systemctl(n3, 'stop'), /incomplete: n3 has failed or stopped/],
+        [n1, () => systemctl(n2, 'stop'), /incomplete: n2 has failed or stopped/],
+        [n1, () => n1.run('drain n2'), /n2 stays cordoned.*incomplete: somebody/],
+      ]
+    for (const [asked, act, ending] of interferences) {
+      await untilPossible(asked)
+      const run = drill(asked)
+      await isOut(asked)
+      await act()
+      t.match(await run, RegExp(`${ending.source}.*exit 1$`), `the drill ends with ${ending}`)
+      await mend(site.servers)
+    }
+    t.match(await drill(), /n2 is cordoned.*exit 1$/)
+    await n1.must('uncordon n2')
+
+    await untilPossible(n1)
+    const cancelled = begin(n1, 'drill n2 --yes --for 1h')
+    await isOut(n3)
+    cancelled.process.kill('SIGINT')
+    t.strictSame([await cancelled.ended(), await cordoned(n1)], [1, ''])
+    t.match(cancelled.printed(), /incomplete: it was cancelled/)
+
+    await untilPossible(n1)
+    const failing = n1.run('drill n2 --yes --for 10s --json')
+    await isOut()
+    await site.ask(site.instance('web', n1), 'POST /status/500')
+    const { code, out } = await failing
+    const routes = [{ result: 'down', baseline: 200, lastFailure: 'status 500' }]
+    t.has([code, JSON.parse(out)], [1, { verdict: 'down', routes }], 'a route that stays down fails it')
+  })
+})

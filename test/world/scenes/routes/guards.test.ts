@@ -1,37 +1,19 @@
 // @long
 /* A route with a login never answers without it, whatever brings an earlier version back (ADR 90). */
 
-import { createServer } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
 import { APP } from '../../programs/application.ts'
 import { dockerOf } from '../../programs/docker/docker.ts'
-import type { Image } from '../../programs/docker/image.ts'
 import { registryOf } from '../../programs/docker/registry.ts'
 import { app, Project } from '../../project.ts'
 import { whileVisiting } from '../../visitor.ts'
-import { labelled, printed, userWith, withSite } from './site.ts'
+import { DOOR, labelled, printed, userWith, withSite } from './site.ts'
 
 const CLOSED = safety('no visitor gets in without the login')
 const RARELY = { everyMs: 1000 }
-
-/** A login for `forwardAuth`. Each of its ports has the password `door` and its number. */
-const DOOR: Image = {
-  programs: {
-    '/bin/door': () =>
-      new Promise(() => {
-        for (const port of [3000, 4000])
-          createServer(({ headers }, response) =>
-            response
-              .writeHead(headers.authorization === `Basic ${btoa(`ann:door${port}`)}` ? 200 : 401)
-              .end(),
-          ).listen(port)
-      }),
-  },
-  config: { Cmd: ['door'], ExposedPorts: { '3000/tcp': {}, '4000/tcp': {} }, StopSignal: 'SIGKILL' },
-}
 
 t.test('a crash on probation goes back to the version before a login, and keeps the login', async (t) => {
   await withSite(2, async (site) => {

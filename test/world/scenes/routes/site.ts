@@ -1,13 +1,36 @@
 /* What the scenes of routes share. */
 
 import { hash } from 'node:crypto'
+import { createServer } from 'node:http'
 import { until } from '../../../until.ts'
 import { foundCluster, type Server } from '../../cluster.ts'
 import type { Finished } from '../../kernel/host.ts'
 import type { World } from '../../kernel/world.ts'
+import type { Image } from '../../programs/docker/image.ts'
 import { app, type ComposeFile, Project } from '../../project.ts'
 import { simulate } from '../../simulate.ts'
 import { visit } from '../../visitor.ts'
+
+/** The static configuration of a host's Traefik. */
+export const TRAEFIK_FILE = '/etc/constellation/traefik/traefik.yml'
+
+/** A login for `forwardAuth`. Each of its ports has the password `door` and its number, or else that in `PASSWORD`. */
+export const DOOR: Image = {
+  programs: {
+    '/bin/door': (_, { env }) =>
+      new Promise(() => {
+        for (const port of [3000, 4000])
+          createServer(({ headers }, response) =>
+            response
+              .writeHead(
+                headers.authorization === `Basic ${btoa(`ann:${env.PASSWORD ?? `door${port}`}`)}` ? 200 : 401,
+              )
+              .end(),
+          ).listen(port)
+      }),
+  },
+  config: { Cmd: ['door'], ExposedPorts: { '3000/tcp': {}, '4000/tcp': {} }, StopSignal: 'SIGKILL' },
+}
 
 /** The project `shop` on hosts that all have Traefik. */
 export class Site extends Project {

@@ -3,7 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
 import { safety } from '../../../safety.ts'
-import { said } from '../../operator.ts'
+import { until } from '../../../until.ts'
+import { mend, said } from '../../operator.ts'
 import type { ComposeFile } from '../../project.ts'
 import { ROUTED_LEDGER, through, withConfirmingLedger } from './confirming.ts'
 
@@ -54,3 +55,30 @@ t.test('writes go on without the standby, which then does not take over', async 
     t.strictSame(await ledger.takeLost(), [], safety('no answered write is lost'))
   })
 })
+
+t.test(
+  'a holder confirms no write on its own, and its last answer outlives a power cut of both',
+  async (t) => {
+    await withConfirmingLedger(async (ledger, { network }) => {
+      const [n1, n2, n3] = ledger.servers
+      network.cut([n2.host])
+      const refusal = t.rejects(
+        through(n2)('/volume/alone'),
+        safety('without a quorum and a standby, no write is acknowledged'),
+      )
+      await until(async () => (await ledger.load('db', '/volume/alone')) !== null, {
+        why: 'the application stores the write',
+      })
+      await refusal
+      await mend(ledger.servers)
+
+      const [holder, standby] = await ledger.armed()
+      await until(() => ledger.addRow(through(n1)))
+      for (const { host } of [n2, n3]) host.powerOff()
+      standby.host.boot()
+      await until(() => n1.must('projects takeover shop --yes'), { within: 120_000 })
+      await ledger.runsOn(standby)
+      t.strictSame(await ledger.takeLost(), [], safety(`the write that ${holder.name} has answered is there`))
+    })
+  },
+)

@@ -1,0 +1,181 @@
+import type { Bug } from './bug.ts'
+
+/** A bug of one edit, for a scene of the `all.test.ts` in a folder of `scenes`. */
+function bug(
+  sentence: string,
+  [file, from, to]: readonly [file: string, from: string, to: string],
+  [folder, name, says]: readonly [folder: string, name: string, says: RegExp],
+): Bug {
+  return { sentence, edits: [{ file, from, to }], scene: [`scenes/${folder}/all.test.ts`, name], says }
+}
+
+export const BUGS: readonly Bug[] = [
+  bug(
+    'a folder that a user has moved is not followed',
+    [
+      'providers/projects/data/identity/moved.ts',
+      'return [...parts, { moves: whole, notes, inPool }]',
+      'return []',
+    ],
+    ['folders', 'an adopted folder is moved', /the project follows the move/],
+  ),
+  bug(
+    'a container that has started before the mount of a pool keeps its empty folder',
+    ['providers/projects/data/names/early-readers.ts', 'if (!mayRestart) {', 'if (true) {'],
+    ['folders', 'the folder of a project with a standby', /docker exec reader/],
+  ),
+  bug(
+    'a service runs on while its configuration is edited',
+    [
+      'providers/projects/runner/update/edits.ts',
+      'await stop(active.filter(({ service }) => users.includes(service)))',
+      '',
+    ],
+    ['folders', 'edits of configuration', /a service stops before its files are compared/],
+  ),
+  bug(
+    'a snapshot brings back the record from before a move',
+    ['agent/cluster/snapshot/kept-projects.ts', 'applies: hasMovedSince', 'applies: () => false'],
+    ['folders', 'neither a dead host', /a restore leaves a moved project alone/],
+  ),
+  bug(
+    'a host without a working Traefik counts as an entrance',
+    [
+      'agent/features/load-balancer/entry.ts',
+      "if (problem !== null) return { state: 'down',",
+      "if (problem !== null) return null && { state: 'down',",
+    ],
+    ['daily', '`status` names the application', /admits that all Traefiks are stopped/],
+  ),
+  bug(
+    'a restart of Traefik is noticed only if its counters fall',
+    [
+      'providers/projects/figures/requests.ts',
+      'const hasRestarted = startedMs',
+      'const hasRestarted = false && startedMs',
+    ],
+    ['daily', 'requests and errors are counted', /the figures of shop are \[\[56,12\]\]/],
+  ),
+  bug(
+    'the logs of a removed project are kept',
+    [
+      'agent/features/projects/logs/kept/retention.ts',
+      "record.wanted === 'removed-with-data') return true",
+      "record.wanted === 'removed-with-data') return false",
+    ],
+    ['daily', 'a forwarded port follows', /project-logs/],
+  ),
+  bug(
+    'an interrupted command reports success',
+    ['agent/features/projects/cli/watching/watch.ts', 'open: 75,', 'open: 0,'],
+    ['daily', 'logs are followed', /Ctrl-C ends only the watching/],
+  ),
+  bug(
+    'every user of a host may do what leads to root',
+    ['agent/http/base/local-admin.ts', 'if (isLocalAdmin(request)) return null', 'return null'],
+    ['daily', 'an ordinary user', /without sudo: deploy/],
+  ),
+  bug(
+    '`access enable` overlooks a Traefik without a token',
+    [
+      'agent/cli/access/poll-warning.ts',
+      "(token !== 'none' || answer.needsToken === true)",
+      "token !== 'none'",
+    ],
+    ['daily', '`access enable` warns', /it warns/],
+  ),
+  bug(
+    'a name passes to a later project when that of its login is removed',
+    [
+      'agent/features/traefik/logins/binder.ts',
+      'if (!isOwn && (values.has(key) || wanted.has(key))) continue',
+      "if (!isOwn && values.has(key) && (await this.ownersOf(call.name, signal))?.join() === 'late') await this.#bindings.at(key).write('late', { signal })",
+    ],
+    ['daily', 'a middleware of the cluster', /"web-blog" is closed/],
+  ),
+  bug(
+    'a second run of one identity is let in',
+    [
+      'discovery/mesh/handshake/proof.ts',
+      'const found = await runs.admit(candidate)',
+      'const found = undefined',
+    ],
+    ['members', 'a copy of a data_dir', /the copy is told of its original/],
+  ),
+  bug(
+    'a guard of labels is taken from any project that defines its name',
+    [
+      'providers/traefik/logins/middlewares.ts',
+      'if (!needsOwner && bound === undefined && rivals.length === 0) return',
+      'return',
+    ],
+    ['daily', 'the guard of another project', /does not stand in for a late guard/],
+  ),
+  bug(
+    'a followed source needs no confirmation for a loss',
+    [
+      'agent/features/projects/following/attempt.ts',
+      '} = unlessLosing(decision,',
+      '} = ((each) => each)(decision,',
+    ],
+    ['daily', 'no revision of a followed source', /loses the middleware/],
+  ),
+  bug(
+    'a job that fills a volume runs in only one copy',
+    ['providers/projects/model/job-rule.ts', 'if (other !== undefined) return', 'if (false) return'],
+    ['daily', 'a migration runs once', /a later copy only fills its volume/],
+  ),
+  bug(
+    'a short load adds a copy',
+    ['providers/projects/schedule/scaling.ts', 'afterMs: 30_000', 'afterMs: 0'],
+    ['daily', 'a busy copy', /the load must last/],
+  ),
+  bug(
+    '`--on all` is done although a host waits for the user',
+    [
+      'agent/features/projects/cli/watching/every-host-goal.ts',
+      'if (!isWaiting) return verdict',
+      'return verdict',
+    ],
+    ['daily', '`--on all` adopts', /n2 waits for the user/],
+  ),
+  bug(
+    'a reboot drains the only copy of a service',
+    ['agent/features/reboot/conditions.ts', '!catalog.instances(name).some(keepsServing)', 'false'],
+    ['daily', 'three hosts share the reboot lock', /only the other service loses a copy/],
+  ),
+  bug(
+    'a drill lifts the drain of an operator',
+    ['agent/features/reboot/drill/keys.ts', "if (cordon.flags !== BY_DRILL) return 'cordoned'", ''],
+    ['operations', 'a drill needs consent', /the drill ends with .*stays cordoned/],
+  ),
+  bug(
+    'a host that shuts down hands nothing over',
+    [
+      'agent/features/reboot/shutdown/hand-over.ts',
+      'this.#await(() => this.#drain(projects), signal)',
+      'Promise.resolve()',
+    ],
+    ['standby', 'the vote of two hosts', /the host that stays can write/],
+  ),
+  bug(
+    'the drain of a shutdown outlasts the boot',
+    ['agent/features/reboot/shutdown/drain.ts', 'if (cordon?.flags === CORDON_BY_SHUTDOWN)', 'if (false)'],
+    ['standby', 'all hosts power off', /no host stays drained/],
+  ),
+  bug(
+    'a dead voter is replaced at once',
+    ['consensus/members/members.ts', 'id) ? deadVoterGraceMs :', 'id) ? 5_000 :'],
+    ['members', 'of four hosts', /a dead voter has its time/],
+  ),
+  bug(
+    'no zone counts as lacking a voter',
+    ['consensus/members/voters.ts', 'if (zone === null || zones.has(null)) return false', 'return false'],
+    ['members', 'the voters spread', /the peers are/],
+  ),
+  bug(
+    'a host ignores that its cluster was recovered without it',
+    ['consensus/replica/participation.ts', 'this.#supersededBy = clusterId', 'return'],
+    ['members', 'a cluster is recovered', /told of superseded/],
+  ),
+]

@@ -1,0 +1,7 @@
+// @long
+/* These scenes share one process, since loading the product takes as long as two of them. */
+
+import './moved.ts'
+import './old-data.ts'
+import './edits.ts'
+import './moves.ts'
