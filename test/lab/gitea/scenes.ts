@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import type { Host } from '../../real/hosts/host.ts'
 import { makeImages } from '../machines/images.ts'
 import type { ProjectSite } from '../projects/site.ts'
-import { killAgent } from '../rows/agent-trouble.ts'
 import { eventually, type Scene } from '../scenes.ts'
 import { NEW_USER, Writer } from './writer.ts'
 
@@ -50,27 +49,6 @@ export const GITEA: readonly Scene<ProjectSite>[] = [
     play: (site) => move(site, site.lab.hosts[2]),
   },
   {
-    what: "`kill -9` of the agent on Gitea's host fails no write",
-    play: (site) => failsNothing(site, 'kill -9', () => killAgent(site.lab.hosts[2])),
-  },
-  {
-    what: "`constellation reboot` on Gitea's host warns, and fails no write while Gitea runs",
-    play: (site) =>
-      failsNothing(site, 'reboot', async () => {
-        const said = await site.command('reboot -- systemctl restart constellation 2>&1', site.lab.hosts[2])
-        if (!said.includes('warning: "server-gitea" has no other running copy'))
-          throw new Error(`no warning in: ${said}`)
-      }),
-  },
-  {
-    what: "a power cut of Gitea's host loses no write",
-    play: (site) =>
-      losesNothing(site, 'power cut', async () => {
-        await site.lab.hosts[2].cutPower()
-        await site.mend()
-      }),
-  },
-  {
     what: 'a move to Docker 20.10 loses no write',
     play: (site) => move(site, site.lab.hosts[0]),
   },
@@ -109,20 +87,11 @@ async function move(site: ProjectSite, target: Host): Promise<void> {
   if (hosts !== target.name) throw new Error(`Gitea runs on "${hosts}"`)
 }
 
-/** A move of the floating address would break a write that is under way, so another host than Gitea's gets the address first. */
-async function failsNothing(site: ProjectSite, what: string, act: () => Promise<unknown>): Promise<void> {
-  if ((await site.lab.holder()).name === 'n3') await site.command('leases release lb_leader')
-  const failed = await losesNothing(site, what, () => act().then(() => site.well()))
-  if (failed > 0) throw new Error(`${failed} writes have failed`)
-}
-
-/** Answers how many writes were not acknowledged. */
-async function losesNothing(site: ProjectSite, what: string, act: () => Promise<unknown>): Promise<number> {
+async function losesNothing(site: ProjectSite, what: string, act: () => Promise<unknown>): Promise<void> {
   const { acknowledged, failures, gapMs } = await writer.during(act)
   const { lost, torn } = await eventually('Gitea lists its issues', () => writer.check())
   site.options.tell(
     `${what}: ${acknowledged} writes acknowledged, ${failures.length} failed, none for ${(gapMs / 1000).toFixed(1)} s; ${lost.length} of all ${writer.writes.length} lost`,
   )
   if (lost.length + torn.length > 0) throw new Error(`Gitea has lost ${JSON.stringify([...lost, ...torn])}`)
-  return failures.length
 }

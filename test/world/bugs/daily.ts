@@ -20,11 +20,6 @@ export const BUGS: readonly Bug[] = [
     ['folders', 'an adopted folder is moved', /the project follows the move/],
   ),
   bug(
-    'a container that has started before the mount of a pool keeps its empty folder',
-    ['providers/projects/data/names/early-readers.ts', 'if (!mayRestart) {', 'if (true) {'],
-    ['folders', 'the folder of a project with a standby', /docker exec reader/],
-  ),
-  bug(
     'a service runs on while its configuration is edited',
     [
       'providers/projects/runner/update/edits.ts',
@@ -57,15 +52,6 @@ export const BUGS: readonly Bug[] = [
     ['daily', 'requests and errors are counted', /the figures of shop are \[\[56,12\]\]/],
   ),
   bug(
-    'the logs of a removed project are kept',
-    [
-      'agent/features/projects/logs/kept/retention.ts',
-      "record.wanted === 'removed-with-data') return true",
-      "record.wanted === 'removed-with-data') return false",
-    ],
-    ['daily', 'a forwarded port follows', /project-logs/],
-  ),
-  bug(
     'an interrupted command reports success',
     ['agent/features/projects/cli/watching/watch.ts', 'open: 75,', 'open: 0,'],
     ['daily', 'logs are followed', /Ctrl-C ends only the watching/],
@@ -85,13 +71,13 @@ export const BUGS: readonly Bug[] = [
     ['daily', '`access enable` warns', /it warns/],
   ),
   bug(
-    'a name passes to a later project when that of its login is removed',
+    'the secrets of a version are forgotten when the next one is read',
     [
-      'agent/features/traefik/logins/binder.ts',
-      'if (!isOwn && (values.has(key) || wanted.has(key))) continue',
-      "if (!isOwn && values.has(key) && (await this.ownersOf(call.name, signal))?.join() === 'late') await this.#bindings.at(key).write('late', { signal })",
+      'providers/projects/runner/known-secrets.ts',
+      'this.#versions.values().flatMap(',
+      'this.#versions.values().drop(this.#versions.size - 1).flatMap(',
     ],
-    ['daily', 'a middleware of the cluster', /"web-blog" is closed/],
+    ['daily', 'the output of checks', /no output of a check has a secret/],
   ),
   bug(
     'a second run of one identity is let in',

@@ -1,6 +1,4 @@
-// @long: run by `npm run test:long`
-
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { ClusterRunOnceLeases } from '../../../../agent/features/docker/run-once-leases.ts'
 import { DockerRunOnce } from '../../../../providers/docker/run-once/run-once.ts'
 import type { Guard } from '../../../../providers/guard/guard.ts'
@@ -10,6 +8,7 @@ import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
 import { GuardedHost } from '../../../providers/guard/guarded-host.ts'
 import { reportAtEnd } from '../../../safety.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 const TIMES = {
   renewMs: 300,

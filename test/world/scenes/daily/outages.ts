@@ -63,6 +63,10 @@ t.test('`status` names the application and the cause of each kind of outage', as
         t.notMatch((await server.run('projects')).out, / running /)
       }
       t.notMatch(await visit(n1, 'shop.test/'), /^200/)
+      if (what === 'Docker stops')
+        await until(async () => !(await n1.api<{ hosts: string[] }>('projects')).hosts.includes('n2'), {
+          why: 'a host without an engine offers nothing',
+        })
       if (!t.passing()) return
       await shows(n1, 'status', RegExp(`^shop is .*${cause.source}.* cluster `))
       await end()

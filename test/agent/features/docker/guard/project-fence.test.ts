@@ -1,6 +1,4 @@
-// @long: run by `npm run test:long`
-
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { ProjectFence } from '../../../../../agent/features/docker/guard/project-fence.ts'
 import type { ConsensusClient } from '../../../../../consensus/client.ts'
 import { REPLICA_DEFAULTS } from '../../../../../consensus/replica/replica-options.ts'
@@ -11,6 +9,7 @@ import { silent, TestCluster } from '../../../../consensus/cluster.ts'
 import { GuardedHost } from '../../../../providers/guard/guarded-host.ts'
 import { reportAtEnd, safety } from '../../../../safety.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 
 const TIMING = {
   renewMs: 200,
@@ -191,43 +190,40 @@ const TIMING_0_6: LeaseTiming = {
   settleMs: 0,
 }
 
-t.test('with the real times of two releases, on one host and on two', async (t) => {
-  t.jobs = 2
-  for (const [what, before, after] of [
-    ['an upgrade', TIMING_0_6, PROJECT_TIMING],
-    ['a downgrade', PROJECT_TIMING, TIMING_0_6],
-  ] as const)
-    t.test(
-      `a copy outlasts ${what}, and is killed before a host of the other release starts it`,
-      async (t) => {
-        // With short ticks, a leader takes each stall of 100 ms for a pause, and gives the session its full time again.
-        const { cluster, host, agent, twice } = await site(t, { tickMs: REPLICA_DEFAULTS.tickMs })
-        host('a').ignoresStop = true
-        const first = await agent('a', cluster.client('a'), before)
-        await first.run()
-        await first.stop()
-        const second = await agent('a', cluster.client('a'), after)
-        await second.stands('may-run')
-        const { view } = await cluster.client('b').read('default')
-        const session = view.session(view.kvGet('constellation/lease/project/shop')?.session ?? '')
-        t.has(
-          session,
-          { expiresAfterMs: after.ttlMs, lockDelayMs: after.lockDelayMs },
-          safety('the session has the times that the guard counts on'),
-        )
-        t.same(host('a').enforced, [])
+for (const [what, before, after] of [
+  ['an upgrade', TIMING_0_6, PROJECT_TIMING],
+  ['a downgrade', PROJECT_TIMING, TIMING_0_6],
+] as const)
+  t.test(
+    `with the real times, a copy outlasts ${what}, and is killed before a host of the other release starts it`,
+    async (t) => {
+      // With short ticks, a leader takes each stall of 100 ms for a pause, and gives the session its full time again.
+      const { cluster, host, agent, twice } = await site(t, { tickMs: REPLICA_DEFAULTS.tickMs })
+      host('a').ignoresStop = true
+      const first = await agent('a', cluster.client('a'), before)
+      await first.run()
+      await first.stop()
+      const second = await agent('a', cluster.client('a'), after)
+      await second.stands('may-run')
+      const { view } = await cluster.client('b').read('default')
+      const session = view.session(view.kvGet('constellation/lease/project/shop')?.session ?? '')
+      t.has(
+        session,
+        { expiresAfterMs: after.ttlMs, lockDelayMs: after.lockDelayMs },
+        safety('the session has the times that the guard counts on'),
+      )
+      t.same(host('a').enforced, [])
 
-        const other = await agent('b', cluster.client('b'), before)
-        cluster.network.partition(['a'], ['b', 'c'])
-        await until(() => other.fence.standing('shop') === 'may-run', {
-          within: 60_000,
-          why: 'the lease moves',
-        })
-        await other.run()
-        t.same([twice, host('a').enforced], [[], ['kill web']], safety('the guard has killed the copy'))
-      },
-    )
-})
+      const other = await agent('b', cluster.client('b'), before)
+      cluster.network.partition(['a'], ['b', 'c'])
+      await until(() => other.fence.standing('shop') === 'may-run', {
+        within: 60_000,
+        why: 'the lease moves',
+      })
+      await other.run()
+      t.same([twice, host('a').enforced], [[], ['kill web']], safety('the guard has killed the copy'))
+    },
+  )
 
 t.test('a surrender has the guard kill, and keeps the lease until the surrender releases it', async (t) => {
   const { host, agent, holder } = await site(t)
