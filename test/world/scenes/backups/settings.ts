@@ -4,18 +4,17 @@ import t from 'tap'
 import type { BackupStatus } from '../../../../agent/features/projects/api/backups/answers.ts'
 import { safety } from '../../../safety.ts'
 import { said } from '../../operator.ts'
-import { app, type ComposeFile } from '../../project.ts'
+import { app } from '../../project.ts'
 import { DISK, Ledger, plugDisk, withLedger } from './ledger.ts'
 import { PASSWORD } from './stored.ts'
 
-function fileOf(backup: object, service: object = {}, settings: object = {}): ComposeFile {
-  return {
-    services: { db: app(1, { volumes: ['db:/volume'], ...service }) },
-    volumes: { db: {} },
-    'x-constellation': {
-      deploy: { backup: { every: 'never', verify_every: 'never', ...backup }, ...settings },
-    },
-  }
+const FILE = { services: { db: app(1, { volumes: ['db:/volume'] }) }, volumes: { db: {} } }
+
+/** Writes the settings of backups into the override file of a project, and returns that project. */
+function withTarget(ledger: Ledger, to: string, keep = '7d'): Ledger {
+  const backup = `{ to: ${to}, keep: ${keep}, every: never, verify_every: never }`
+  ledger.write(FILE, { 'compose.override.yaml': `x-constellation:\n  deploy:\n    backup: ${backup}\n` })
+  return ledger
 }
 
 t.test(
@@ -26,7 +25,7 @@ t.test(
       plugDisk(n1)
       for (const folder of ['first', 'former']) n1.host.makeFolder(`${DISK}/${folder}`)
       const both = ['blog', 'feeds'].map((name) => new Ledger(servers, name))
-      const outputs = await Promise.all(both.map((each) => each.deploy(fileOf({ to: `${DISK}/first` }))))
+      const outputs = await Promise.all(both.map((each) => withTarget(each, `${DISK}/first`).deploy(FILE)))
       const passwords = outputs.join('\n').match(/(?<=^Password: )\S+/gm)
       t.equal(passwords?.length, 1, safety('only one password is printed'))
 
@@ -53,20 +52,26 @@ t.test(
 t.test('a backup has the settings of the last deploy that has succeeded', async (t) => {
   await withLedger(1, async (ledger, [n1]) => {
     plugDisk(n1)
-    await ledger.deploy(fileOf({ to: DISK, keep: '14d' }))
-    const broken = fileOf({ to: DISK, keep: '1d' }, { environment: { CRASH_MS: 100 } })
-    t.match(await ledger.tryDeploy(broken), { code: 1 })
-    const { targets } = await n1.api<BackupStatus>('projects/ledger/backups/policy')
-    t.match(targets, [{ keep: { daily: 14 } }], safety('a failed deploy shortens no retention'))
-
-    await ledger.deploy(fileOf({ to: DISK, keep: '9d' }))
+    await withTarget(ledger, DISK, '14d').deploy(FILE)
+    // An edit that changes no setting makes no version.
+    await withTarget(ledger, DISK, '"14d"').deploy(FILE)
     await ledger.must('backup')
     await n1.must('projects checkout ledger /srv/saved --at 0s')
     t.match(
-      n1.host.readFile('/srv/saved/compose.yaml'),
-      '"9d"',
+      n1.host.readFile('/srv/saved/compose.override.yaml'),
+      'keep: "14d"',
       'the backup has the files without a version of their own',
     )
+
+    const broken = {
+      ...FILE,
+      services: { db: { ...FILE.services.db, environment: { MARK: '1', CRASH_MS: 100 } } },
+    }
+    const failure = await withTarget(ledger, DISK, '1d').tryDeploy(broken)
+    t.equal(failure.code, 1)
+    t.notMatch(failure.err, 'does not undo', 'the result does not say that they stay')
+    const { targets } = await n1.api<BackupStatus>('projects/ledger/backups/policy')
+    t.match(targets, [{ keep: { daily: 14 } }], safety('a failed deploy shortens no retention'))
 
     await n1.must('access policy create hiding --rules -', { input: 'project "ledger" { policy = "deny" }' })
     t.match(

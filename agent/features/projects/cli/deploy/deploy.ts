@@ -24,7 +24,7 @@ import { type DeployOptions, following, given, type PreparedDeploy, requestOf } 
 import { shortPlanLines } from './short-plan.ts'
 import { sendDeploy, unchangedText } from './writable-folders.ts'
 
-const LASTING_KEYS = ['backup', 'standby', 'takeover', 'confirm_writes', 'auto_update', 'healthy_within']
+const LASTING_KEYS = ['standby', 'takeover', 'confirm_writes', 'auto_update', 'healthy_within']
 
 /** A request whose images are built, its plan, and the call that sends it again. */
 interface PlannedRequest {
@@ -175,7 +175,9 @@ async function deploy(
 
 /** Names the changed settings that belong neither to the version nor to its placement, and so outlast a failed deploy. */
 function lastingSettingsLines({ from, version, settingsAt, settings = [] }: DeployPlan): readonly string[] {
-  const keys = new Set(settings.flatMap(({ key }) => LASTING_KEYS.find((each) => key.startsWith(each)) ?? []))
+  // A standby stays if the deploy that turns it off fails.
+  const changes = settings.filter(({ key, to }) => key !== 'standby' || (to ?? 'false') !== 'false')
+  const keys = new Set(changes.flatMap(({ key }) => LASTING_KEYS.find((each) => key.startsWith(each)) ?? []))
   if (settingsAt === undefined || from === null || from === version || keys.size === 0) return []
   return [
     `A rollback does not undo these settings: ${[...keys].join(', ')}. To undo them, deploy the earlier settings.`,

@@ -66,14 +66,17 @@ t.test('automatic updates count the backups that the deploy leaves', async (t) =
 })
 
 t.test('a deploy that fails names the settings that stay changed', async (t) => {
-  const { deploy, cli, record, settle, policy } = await declaredSite(t)
+  const { deploy, cli, record, settle } = await declaredSite(t)
   await deploy(withKey(WITH_DB, 'backup: { to: n3 }'), RIGHT)
   const folder = t.testdir({
-    'compose.yaml': withKey(WITH_DB.replace('nginx', 'caddy'), 'domains: ["a.example=web:80"]'),
+    'compose.yaml': withKey(
+      WITH_DB.replace('nginx', 'caddy'),
+      'domains: ["a.example=web:80"], healthy_within: 30s',
+    ),
   })
   const ended = cli(['deploy', folder, '--name', 'shop'])
   await until(() => record().rollout, { why: 'the deploy begins' })
   await settle(/shop n1 2/)
-  t.match(await ended, { code: 1, shown: /A rollback does not undo these settings: backup\. / })
-  t.same([record().current, policy()?.targets], [1, []])
+  t.match(await ended, { code: 1, shown: /A rollback does not undo these settings: healthy_within\. / })
+  t.equal(record().current, 1)
 })
