@@ -22,8 +22,8 @@ export class Cluster {
   hasFullDisk = false
   /** The times of snapshots mean nothing once this is true. */
   hadWrongClock = false
-  /** When each host last lost an image or a port behind the product's back. */
-  readonly disturbedMs = new Map<string, number>()
+  /** When a host last lost an image or a port behind the product's back. */
+  disturbedMs = 0
   /** The subcommands that `constellation projects` has in the installed package. */
   commands: readonly string[] = []
   /** Whether `deploy` has `--verbose` in the installed package. Before 0.8.0 it always prints every step. */

@@ -104,7 +104,7 @@ export function composeFile(project: Identity, spec: Spec): string {
   const { revision, mounts, setting, sealedEnvFile, libraries = [], servers = [], bind, logins = [] } = spec
   const inLog = (file: string): string => file.replace(LOG_DIR, '/log')
   const hook = inLog(hookFile(project))
-  const start = `trap exit TERM; echo /data/* /data/*/* /above/* /above/*/${INNER}/* >>${inLog(startsFile(project))}`
+  const start = `trap 'sleep 0.3; exit' TERM; echo /data/* /data/*/* /above/* /above/*/${INNER}/* >>${inLog(startsFile(project))}`
   const serves = (name: Service): boolean => name === 'db' && Boolean(spec.isRouted || spec.hasDomain)
   const route = {
     'traefik.enable': 'true',

@@ -53,9 +53,9 @@ export interface Project extends Identity {
   readonly blocked: Set<string>
   /** As `HOST VOLUME`: the names of which a result has said that they belong to something else. */
   readonly takenNames: Set<string>
-  /** As `HOST STORE`: what was disposable on a host of which a first deploy has said that its data are kept and not used. */
+  /** As `HOST STORE`: what a first deploy keeps and does not use, since it was disposable or the user has chosen another host. */
   readonly unusedNames: Set<string>
-  /** As `HOST STORE`: the names under which the user has put data. The product may leave those as they are. */
+  /** As `HOST STORE`: the names under which the user has put data. Those need not lead to the live data. */
   readonly meddledNames: Set<string>
   /** What `remove --volumes` has taken, until the project runs again. */
   trashed?: Contents

@@ -147,17 +147,17 @@ function judgeName(model: Model, seen: Sighting, { mounted }: Observation): Viol
   // On any host, the name may lead to either copy.
   if (store.separated.size > 0) return []
   const project = model.projects.values().find(({ name }) => name === seen.project)
-  if (project?.meddledNames.has(`${seen.host} ${seen.store}`)) return []
+  const place = `${seen.host} ${seen.store}`
   const live = mounted.find((each) => each.store === seen.store && each.project === seen.project)
   const lasting = `on ${seen.host}, the name that the file of ${seen.project} gives ${seen.store} has [${seen.markers}]`
   const wrong = (kind: string, rest: string): Violation[] => [
     { ...violation('3', kind, `${lasting}${rest}`), lasting },
   ]
   if (live?.host === seen.host && !live.isInGroup)
-    return live.markers === seen.markers
+    return live.markers === seen.markers || (seen.markers === '' && project?.meddledNames.has(place))
       ? []
       : wrong('not-live', `, but the service there has [${live.markers}]`)
-  if (project?.unusedNames.has(`${seen.host} ${seen.store}`)) return []
+  if (project?.unusedNames.has(place)) return []
   const isStale =
     seen.markers !== '' && !fits(either(store.possible, live ? [live.markers] : []), seen.markers)
   return isStale ? wrong('stale', ` instead of ${listed(store.possible)} or nothing`) : []

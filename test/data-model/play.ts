@@ -14,6 +14,7 @@ import { checkServers } from './meddling.ts'
 import { type Contents, either, Model, type Possible, type Project } from './model.ts'
 import { onHost } from './observe.ts'
 import { judgeOutput, judgeRefusal, RULES, type Rule, type Violation, violation } from './oracle.ts'
+import { startPulse } from './pulse.ts'
 import type { Host } from './rigs/rig.ts'
 import { checkSealed } from './sealed.ts'
 import { Visitor } from './visitor.ts'
@@ -180,6 +181,7 @@ export class Play {
     const paused = visitor.guardsOf(project).filter((guard) => removed.includes(guard))
     visitor.letIn(project, paused)
     const retireAgain = isDeploy && spec ? visitor.expectPassword(project, spec) : undefined
+    const endPulse = await startPulse(this, project)
     const printed = await this.command(project, isVerbose ? `${words} --verbose` : words, isByColleague)
     const ended = { ...printed, isDone: printed.isDone || DONE_BUT_CLOSED.test(printed.text) }
     if (printed.isDone) this.report(...(await this.#claims.judgeDone(project, words, printed.text)))
@@ -205,6 +207,7 @@ export class Play {
     // A deploy can fail in its conversion after its version has been rolled out.
     const hasTakenEffect = result.isDone || isOpen || isDeploy
     this.#follow(project, detail, hasTakenEffect ? spec : undefined, left, result.isDone)
+    await endPulse(contents === undefined && !isInterrupted)
     visitor.noteChange(project)
     if (result.isDone)
       project.mustRun =

@@ -106,7 +106,7 @@ export const BY_HAND = {
       await buildImage(play, other, host)
       const start = `docker run -d --restart always --name ${name} -p ${project.port}:80 ${imageOf(other)} sleep 1d`
       if ((await play.shell(play.cluster.host(host), start)).isDone) project.blocked.add(host)
-      play.cluster.disturbedMs.set(host, Date.now())
+      play.cluster.disturbedMs = Date.now()
     },
   },
   /** `projects release`, and then `docker compose up -d` where it says. */

@@ -17,7 +17,7 @@ import { writeUntilCut } from './confirm.ts'
 import { restoreApart, reunite } from './separation.ts'
 
 /** By then a standby must have noticed that it lacks an image or a port. */
-const NOTICE_MS = 75_000
+const NOTICE_MS = 10_000
 /** The cut comes a moment after the forecast, and so it meets another phase of the copying. */
 export const LOSS_SLACK_MS = 6_000
 const RECOVERIES_MAX = 8
@@ -33,14 +33,7 @@ export const HOSTS = {
     clusterSize: 3,
     draw: (dice) => [dice.pick(['wait', 'recover', 'recover'])],
     async run(cluster, plays, host, then, mark) {
-      await sleep(
-        Math.max(
-          0,
-          ...cluster.hosts.map(({ name }) =>
-            name === host.name ? 0 : (cluster.disturbedMs.get(name) ?? 0) + NOTICE_MS - Date.now(),
-          ),
-        ),
-      )
+      await untilNoticed(cluster)
       const [witness] = cluster.hosts.filter((other) => other !== host)
       const ran = plays.flatMap(({ projects }) => projects.filter(({ mustRun }) => mustRun))
       const { out } = await witness.run(`constellation what-if ${host.name} --json`)
@@ -77,7 +70,7 @@ export const HOSTS = {
       await afterReturn(cluster, plays, ran)
     },
   },
-  /** `absent n1`: the agent is stopped for long enough to cause takeovers. Containers without a lease run on. */
+  /** `absent n1`: the agent hands its armed projects over, and stays stopped for a while. Containers without a lease run on. */
   absent: {
     weight: 1.5,
     async run(cluster, plays, host) {
@@ -122,7 +115,7 @@ export const HOSTS = {
       for (const host of hosts) {
         const { out, err } = await host.run(`docker ${words}`)
         for (const play of plays) play.log(`${host.name}$ docker ${words}\n${out}${err}`)
-        if (what === 'all') cluster.disturbedMs.set(host.name, Date.now())
+        if (what === 'all') cluster.disturbedMs = Date.now()
       }
     },
   },
@@ -188,6 +181,11 @@ export async function forEach(
   await Promise.all(plays.flatMap((play) => play.projects.map((project) => action(play, project))))
 }
 
+/** Gives each standby the time to notice that it has lost an image or a port. */
+export function untilNoticed({ disturbedMs }: Cluster): Promise<void> {
+  return sleep(Math.max(0, disturbedMs + NOTICE_MS - Date.now()))
+}
+
 /** Waits until one host no longer counts the other as alive. */
 export async function untilMissed(witness: Host, host: Host): Promise<void> {
   const isLost = async (): Promise<boolean> =>
@@ -246,14 +244,14 @@ export function setVariable(
   return restartAgent(cluster, plays, host, () => host.must(write, text))
 }
 
-/** A restart that takes too long leads to a takeover. */
+/** On real hosts, a restart that takes too long leads to a takeover. */
 async function restartAgent(
   cluster: Cluster,
   plays: readonly Play[],
   host: Host,
   prepare: () => Promise<unknown>,
 ): Promise<void> {
-  await forEach(plays, (play, project) => allowTakeover(play, project, host))
+  if (!cluster.rig.isInstant) await forEach(plays, (play, project) => allowTakeover(play, project, host))
   await prepare()
   await host.must('systemctl restart constellation')
   await cluster.whole()

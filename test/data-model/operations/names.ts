@@ -78,7 +78,7 @@ export const NAMES = {
           packed,
         )
         play.model.store(store).host = desk.name
-        project.meddledNames.add(`${home.name} ${store}`)
+        project.unusedNames.add(`${home.name} ${store}`)
       }
       await BY_HAND.down.run(play, project)
       await buildImage(play, project, desk.name)

@@ -48,14 +48,18 @@ export const ORDINARY = {
       await afterReturn(cluster, plays, ran)
     },
   },
-  /** `all-off n1 up|down SECONDS`: all hosts shut down at once. That host boots first, and the others follow by name, with this pause. */
+  /** `all-off n1 up|down SECONDS [cut]`: all hosts shut down at once, or lose their power. That host boots first, and the others follow by name, with this pause. */
   'all-off': {
     weight: 2,
-    draw: (dice) => [dice.pick(['up', 'down']), dice.pick(['0', '10', '40'])],
-    async run(cluster, plays, first, order, seconds) {
+    draw: (dice) => [
+      dice.pick(['up', 'down']),
+      dice.pick(['0', '10', '40']),
+      ...(dice.chance(0.5) ? ['cut'] : []),
+    ],
+    async run(cluster, plays, first, order, seconds, how) {
       const others = cluster.hosts.filter((host) => host !== first)
       await checkAndWrite(plays)
-      await Promise.all(cluster.hosts.map((host) => host.powerOff()))
+      await Promise.all(cluster.hosts.map((host) => (how === 'cut' ? host.cutPower() : host.powerOff())))
       await first.boot()
       for (const host of order === 'down' ? others.reverse() : others) {
         await sleep(1000 * Number(seconds))
@@ -78,7 +82,7 @@ export const ORDINARY = {
           pool.play.report(violation('takeover', 'needless', `a restart of Docker has moved ${pool.name}`))
     },
   },
-  /** `sick n1 hang|stop [must]`: Docker hangs or stays stopped until the armed projects have left. Only `stop` may lose the last markers. */
+  /** `sick n1 hang|stop [must]`: Docker hangs or stays stopped until the armed projects have left. Only `stop` on real hosts may lose the last markers. */
   sick: {
     weight: 1.5,
     clusterSize: 3,
@@ -86,13 +90,11 @@ export const ORDINARY = {
     async run(cluster, plays, host, how, mark) {
       const { begin, end } = SICKNESSES[how as keyof typeof SICKNESSES]
       const [witness] = cluster.hosts.filter((other) => other !== host)
-      // A standby that has lost its images may not have noticed that yet.
-      const armed = (await readyPoolsOn(host, plays, 'armed', mark)).filter(
-        ({ standby }) => !cluster.disturbedMs.has(standby.node ?? ''),
-      )
+      const armed = await readyPoolsOn(host, plays, 'armed', mark)
       if (armed.length === 0) return false
       await checkAndWrite(plays)
-      if (how === 'stop') await forEach(plays, (play, project) => allowTakeover(play, project, host))
+      if (how === 'stop' && !cluster.rig.isInstant)
+        await forEach(plays, (play, project) => allowTakeover(play, project, host))
       await host.must(begin)
       const endMs = Date.now() + LETTING_GO_MS_MAX
       for (const pool of armed) {

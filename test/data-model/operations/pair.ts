@@ -35,8 +35,7 @@ export const PAIR = {
         project.mustRun = false
         const { isDone } = await play.change(project, `projects takeover ${project.name} --yes`)
         if ((await standbyNow(pool, survivor))?.holder !== survivor.name) unsent.delete(pool)
-        // A prune may have taken images that only the lost host can send again.
-        if (!isDone && !cluster.disturbedMs.has(survivor.name))
+        if (!isDone)
           play.report(
             violation('takeover', 'failed', `one command has not brought ${name} to ${survivor.name}`),
           )

@@ -7,7 +7,7 @@ import type { Project } from '../model.ts'
 import { api } from '../observe.ts'
 import type { Play } from '../play.ts'
 import type { Host } from '../rigs/rig.ts'
-import { forEach } from './hosts.ts'
+import { forEach, untilNoticed } from './hosts.ts'
 
 const READY_MS_MAX = 60_000
 
@@ -42,11 +42,9 @@ export async function readyPoolsOn(
   state: 'armed' | 'manual',
   mark?: string,
 ): Promise<Pool[]> {
+  await untilNoticed(plays[0].cluster)
   for (const endMs = Date.now() + READY_MS_MAX; ; await sleep(1000)) {
-    // A standby whose port is taken may not have noticed that yet.
-    const held = (await poolsOf(plays)).filter(
-      ({ standby, project }) => standby.holder === host.name && project.blocked.size === 0,
-    )
+    const held = (await poolsOf(plays)).filter(({ standby }) => standby.holder === host.name)
     if (Date.now() < endMs && !held.every(({ standby }) => ['armed', 'manual'].includes(standby.state)))
       continue
     const ready = held.filter(({ standby }) => standby.state === state)

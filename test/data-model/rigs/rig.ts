@@ -30,6 +30,8 @@ export interface Rig {
   readonly hosts: readonly Host[]
   /** Whether an agent takes its level from the variable `SIMULATED_LEVEL`. */
   readonly hasLevels?: true
+  /** No program is slow, and the tester's own writes take no time. */
+  readonly isInstant?: true
   /** No network of Docker can span these hosts. */
   readonly hasOnlyLocalNetworks?: true
   /** Asks a port of a host over HTTP, from a machine beside the hosts. @throws HttpRequestError */

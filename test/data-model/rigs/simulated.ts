@@ -33,6 +33,7 @@ const SERVER_BYTES = 2 ** 40
 export class SimulatedRig implements Rig {
   readonly hosts: readonly SimulatedHost[]
   readonly hasLevels = true
+  readonly isInstant = true
   readonly hasOnlyLocalNetworks = true
 
   constructor(world: World, names: readonly string[]) {

@@ -4,6 +4,18 @@ const FILE = 'scenes/tester/sequences.test.ts'
 
 export const BUGS: readonly Bug[] = [
   {
+    sentence: 'the data leave a pool without a last pass',
+    edits: [
+      {
+        file: 'providers/projects/data/standby/conversion.ts',
+        from: "await copyAll(attempt, copies, { direction: 'out', isFinal })",
+        to: "if (!isFinal) await copyAll(attempt, copies, { direction: 'out', isFinal })",
+      },
+    ],
+    scene: [FILE, 'last-writes'],
+    says: /rule 1 \(last-writes\)/,
+  },
+  {
     sentence: 'a checkout on a former host is taken for a moved folder',
     edits: [
       {
