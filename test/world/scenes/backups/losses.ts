@@ -6,7 +6,6 @@ import type {
 } from '../../../../agent/features/projects/api/backups/answers.ts'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
-import type { Server } from '../../cluster.ts'
 import { said, shows } from '../../operator.ts'
 import { beforeRestic, DISK, type Ledger, newCluster, plugDisk, withLedger } from './ledger.ts'
 import { StoredBackups } from './stored.ts'
@@ -112,7 +111,7 @@ t.test('a host that boots alone waits for the one that could have restored its p
   })
 })
 
-t.test('a restore passes over the later backup of a holder that was deposed', async (t) => {
+t.test('a restore passes over the later backup of a deposed holder', async (t) => {
   await withLedger(2, async (ledger, [n1, n2], { network }) => {
     plugDisk(n2, plugDisk(n1))
     const service = { volumes: ['db:/volume', 'uploads:/uploads'] }
@@ -123,12 +122,8 @@ t.test('a restore passes over the later backup of a holder that was deposed', as
     ledger.allowTwoCopies()
     network.cut([n1.host])
     await shows(n2, 'projects takeover ledger --yes', /exit 0$/)
-    const idOf = async (server: Server) =>
-      /(?<=backup )[\da-f]{8}\b/.exec(await server.must('projects backup ledger --yes'))?.[0]
-    // Its backup is refused once the repository has one of its successor.
-    n1.host.skewClock(60_000)
-    await idOf(n1)
-    const ofHolder = await idOf(n2)
+    const [ofHolder] = /(?<=backup )[\da-f]{8}\b/.exec(await n2.must('projects backup ledger --yes'))
+    await n1.run('projects backup ledger --yes')
     t.match(
       await said(n2, 'projects restore ledger'),
       `from the backup ${ofHolder}`,

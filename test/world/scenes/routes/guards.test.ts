@@ -62,12 +62,8 @@ t.test('a rollback by hand removes the service that has guarded a path, and clos
       'desk.n1.example.test/': '200 desk',
       'desk.test/admin': '503',
     }
-    t.match(
-      await n1.run('projects rollback shop'),
-      { err: /stays closed.*--yes/s },
-      'the rollback asks first',
-    )
-    if (site.running().length < 2) return
+    const unasked = printed(await n1.run('projects rollback shop'))
+    if (!t.match(unasked, /after this rollback, .* stays closed/, 'the rollback asks first')) return
     const rollback = await whileVisiting(site.servers, paths, async () => {
       const said = printed(await n1.run('projects rollback shop --yes'))
       t.match(said, /is closed: desk.test\/admin keeps the middleware "desk-office"/)

@@ -40,7 +40,8 @@ t.test('a plan refuses what would not start, accepts unchanged files, and quotes
       { '.env': `PASSWORD=${SECRET}` },
     )
     t.match(refusal, /exit 1$/)
-    t.notMatch(refusal, SECRET, safety('a refusal has no secret'))
+    const misplaced = await plan({ services: { web: { ...web, environment: [`\${PASSWORD}`] } } })
+    t.notMatch(refusal + misplaced, SECRET, safety('a refusal has no secret'))
 
     const twice = await plan({ services: { web, other: { image: 'docker.io/library/bare:latest' } } })
     t.notMatch(twice, 'library/bare', 'two spellings are one image')

@@ -1,0 +1,4 @@
+// @long
+import { bugsIn, testBugs } from './bugs/hunt.ts'
+
+testBugs(await bugsIn('MENDS'))
