@@ -6,7 +6,6 @@ import type { Contender, Found } from '../contender.ts'
 import { api } from '../contenders/constellation.ts'
 import { SITE } from '../lab.ts'
 import { cost, FEW_FAIL, type Row, type Target, timed } from '../row.ts'
-import { cableBack } from './cable-back.ts'
 
 const TRAEFIK = 'constellation-traefik'
 const TRAEFIK_FILE = '/etc/constellation/traefik/traefik.yml'
@@ -75,18 +74,10 @@ const SCENARIOS: readonly Row[] = [
     },
   },
   {
-    name: 'cable-back',
-    what: 'a cable is out for 90 s, with a webhook',
-    target: reaches('the right message, and no false alarm'),
-    isFor: ({ access, name }) => access === 'off' || name === 'tunnels',
-    play: cableBack,
-  },
-  {
     name: 'no-quorum',
     what: 'the cables of both other hosts',
     target: reaches('status names it'),
     causes: NO_QUORUM,
-    // The run is shortest if the other Constellation plays `cable-back` meanwhile.
     isFor: ({ access }) => access === 'on',
     async play(lab, { explanations }) {
       for (const host of lab.others(await lab.holder())) await host.pullCable()

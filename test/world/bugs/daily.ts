@@ -164,4 +164,9 @@ export const BUGS: readonly Bug[] = [
     ['consensus/replica/participation.ts', 'this.#supersededBy = clusterId', 'return'],
     ['members', 'a cluster is recovered', /told of superseded/],
   ),
+  bug(
+    'a host that was cut off sends its own alarms when its cable is back',
+    ['providers/notify/outbox/store.ts', 'this.#dropUnheard()\n    for', 'for'],
+    ['members', 'a webhook hears', /only the end is told/],
+  ),
 ]

@@ -3,3 +3,4 @@
 
 import './voters.ts'
 import './identities.ts'
+import './notifications.ts'
