@@ -2,6 +2,7 @@
 
 import { BACKUP, BACKUP_GROUPS } from './backups/groups.ts'
 import { CONFIRM_GROUPS } from './confirm/groups.ts'
+import { FAILING_ROUTE } from './daily/failing-route.ts'
 import { LAPTOP } from './daily/laptop.ts'
 import { LOGIN } from './login/group.ts'
 import { SHUTDOWN } from './ordinary/shutdown.ts'
@@ -34,7 +35,17 @@ export const GROUP_SETS: readonly GroupSet[] = [
   { name: SHUTDOWN.name, what: SHUTDOWN.what, groups: [SHUTDOWN] },
   { name: SICK.name, what: SICK.what, groups: [SICK] },
   { ...SPLIT, groups: SPLIT_GROUPS },
-  ...[LAPTOP, ...CONFIRM_GROUPS, TWO_HOSTS, PUBLIC, ...PORT_GROUPS, PROVIDER, LOGIN, PEOPLE].map((group) => ({
+  ...[
+    LAPTOP,
+    FAILING_ROUTE,
+    ...CONFIRM_GROUPS,
+    TWO_HOSTS,
+    PUBLIC,
+    ...PORT_GROUPS,
+    PROVIDER,
+    LOGIN,
+    PEOPLE,
+  ].map((group) => ({
     name: group.name,
     what: group.what,
     groups: [group],
