@@ -2,7 +2,7 @@
 import { matchesGlob } from 'node:path'
 import type { Part } from './shares.ts'
 
-/** By folders of the product, what the names of their tests with real parts contain. */
+/** By folders, what the names of their tests in the shares contain. */
 const TOPICS: Readonly<Record<string, RegExp>> = {
   'consensus/**': /consensus|etcd|two-hosts|node-faults/,
   'discovery/**': /mesh|\bnat\b|new-address|thirty|rented|healthy/,
@@ -13,6 +13,7 @@ const TOPICS: Readonly<Record<string, RegExp>> = {
   '{providers,agent/features}/traefik/**': /traefik|login|route|--contender/,
   'providers/{pools,projects/data}/**': /standby|confirm|mounts|copiers|kernel|data-model/,
   'providers/{restic,projects/backups}/**': /backup|restic|database/,
+  'test/{world,data-model}/**': /test\/world\//,
   'agent/ui/**': /page|browser|people/,
   '{systemd,scripts/package}/**': /packages\/|shutdown/,
 }

@@ -28,11 +28,9 @@ export interface Entry {
 /** These need only the Debian package of this machine's architecture. */
 export const DEBIAN_TRIALS = 'test/packages/{cluster,debian,files,kernel,reboot,setup,socket}.trial.ts'
 /** The long tests that need no real program, and no real time. */
-const SIMULATED = [
-  'test/{sim,swim-sim}/**',
-  'test/world/{bugs.test.ts,scenes/**}',
-  'test/providers/projects/**',
-]
+const SIMULATED = ['test/{sim,swim-sim}/**', 'test/world/{*.test.ts,scenes/**}', 'test/providers/projects/**']
+/** These play a scene anew for each injected bug, which takes longer than all scenes together. */
+const BUG_HUNTS = ['test/world/*.test.ts']
 /** The long tests with real parts that each run plays: they hold the fakes to the real programs, and guard consensus, data and stored formats. */
 const CONTRACTS = [
   'test/{nemesis,world/contracts,providers/floating-address,real/upgrade}/**',
@@ -67,7 +65,9 @@ export function allEntries(): readonly Entry[] {
   return [
     { name: 'lint', kind: 'lint', args: [], tier: 'npm test' },
     ...files('short', short, 'npm test'),
-    ...files('simulated', simulated, 'simulation'),
+    ...simulated.flatMap((file) =>
+      files('simulated', [file], matches(file, BUG_HUNTS) ? null : 'simulation'),
+    ),
     ...files('long', long),
     ...files('trial', globSync('test/**/*.trial.ts').sort()),
     ...rowEntries(),
