@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Host } from '../../kernel/host.ts'
 import type { Process } from '../../kernel/process.ts'
-import { NOT_FOUND } from './interpreter.ts'
+import { Interpreter, NOT_FOUND } from './interpreter.ts'
 
 /** One run of a script. Its variables are the `env` of its process. */
 export interface Shell {
@@ -47,6 +47,18 @@ wait $pid || exit`,
   },
 ]
 
+/** That of `providers/projects/runner/dumps/run-script.ts`. The interpreter has no `pipefail`. */
+const DUMP: Fragment = {
+  code: `for shell in 'sh -o pipefail' 'bash -o pipefail' sh; do $shell -c : 2>/dev/null && break; done
+$shell -c "$1" && printf %s "$2"`,
+  async run({ process, args: [script = '', marker] }) {
+    if (script.includes('|')) process.host.world.refuse(`a dump with a pipe: ${script}`)
+    const code = await new Interpreter(process, false).main(script)
+    if (code === 0) process.stdout.write(marker)
+    return code
+  },
+}
+
 const FRAGMENTS = new WeakMap<Host, Fragment[]>()
 
 /** Teaches the shell of a host more fragments. */
@@ -65,8 +77,13 @@ export function runFragments(
 
 async function runAll(script: string, args: readonly string[], process: Process): Promise<number> {
   const { host, stdin } = process
-  const lines = createInterface(stdin)[Symbol.asyncIterator]()
-  const shell = { process, args, readLine: async () => (await lines.next()).value ?? null }
+  let lines: AsyncIterator<string> | undefined
+  // A script that reads no line leaves its input to the programs that it starts.
+  const readLine = async (): Promise<string | null> => {
+    lines ??= createInterface(stdin)[Symbol.asyncIterator]()
+    return (await lines.next()).value ?? null
+  }
+  const shell = { process, args, readLine }
   for (let rest = script; rest !== ''; ) {
     const [{ run }, [text, ...groups]] =
       firstFragment(host, rest) ?? host.world.refuse(`the shell code ${rest}`)
@@ -78,7 +95,7 @@ async function runAll(script: string, args: readonly string[], process: Process)
 }
 
 function firstFragment(host: Host, script: string): [Fragment, readonly [string, ...string[]]] | undefined {
-  for (const fragment of [...SUPERVISOR, ...(FRAGMENTS.get(host) ?? [])]) {
+  for (const fragment of [...SUPERVISOR, DUMP, ...(FRAGMENTS.get(host) ?? [])]) {
     const { code } = fragment
     const found =
       typeof code === 'string'
