@@ -198,6 +198,13 @@ export class Model {
     if (store.history.at(-1)?.markers !== markers) store.history.push({ atMs, markers })
   }
 
+  /** Adds the state of each store to its history, if it is known. No service shows a store that only a job mounts. */
+  noteStates(atMs: number): void {
+    for (const { possible, history } of this.stores.values())
+      if (possible?.length === 1 && history.length > 0 && history.at(-1)?.markers !== possible[0])
+        history.push({ atMs, markers: possible[0] })
+  }
+
   nextMarker(): number {
     return ++this.#lastMarker
   }

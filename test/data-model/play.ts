@@ -245,6 +245,7 @@ export class Play {
     this.watch.enterSeen(look)
     if (this.#options.rules.includes('listed')) await audit(this, look)
     this.watch.adopt(look)
+    this.model.noteStates(Date.now())
     if (this.#options.rules.includes('claims')) this.report(...(await this.#claims.judge(look.running)))
     for (const project of excused) project.mustRun = true
     this.#before = new Map([...this.model.stores.values()].map(({ id, possible }) => [id, possible]))
