@@ -5,8 +5,8 @@
  *
  * tap's own runner records which modules each file loads, which takes a third of the time of a run.
  *
- * Files below one folder of `test` share a process (`together.ts`), because loading the modules takes longer than most tests.
- * Long files and those with real agents have a process each.
+ * Short files share a few processes (`together.ts`), because loading and compiling the modules takes longer than most tests.
+ * Long files have a process each.
  */
 
 import { spawn } from 'node:child_process'
@@ -32,14 +32,15 @@ const TIMEOUT_S = { short: 400, long: 1500, trial: 2300 }
 /** A process that its tests' own limits do not end is killed this long after `--timeout`. */
 const HANG_MS = 200_000
 const IS_REAL = /^test\/(real|nemesis|packages)\//
-/** A process has one root test, so its time limit, its jobs and its folder would also be those of other files. */
-const SETS_UP_ROOT = /^(const \w+ = )?t\.(setTimeout|jobs|testdir)\b/m
+/** A process has one root test, so its time limit and its jobs would also be those of other files. */
+const SETS_UP_ROOT = /^t\.(setTimeout|jobs)\b/m
 /** So many files share a process at most. */
-const TOGETHER_MAX = 48
+const TOGETHER_MAX = 160
 /** A large young generation saves garbage collections. Stack traces need no source maps, because Node only blanks out the types. */
 const NODE_FLAGS = ['--min-semi-space-size=32']
 /** The simulated world replaces modules of Node, which must happen before anything else loads. */
 const WORLD_FLAGS = ['--import', join(import.meta.dirname, 'world/install.ts')]
+const PLAIN_FLAGS = ['--import', join(import.meta.dirname, 'without-domains.ts')]
 const TOGETHER = join(import.meta.dirname, 'together.ts')
 
 const { values, positionals } = parseArgs({
@@ -129,26 +130,23 @@ async function run(groups: readonly (readonly string[])[], jobs: number): Promis
 }
 
 function isReal([file = '']: readonly string[]): boolean {
-  return IS_REAL.test(file)
+  return IS_REAL.test(file) && isLong(file)
 }
 
 function needsWorld(file: string): boolean {
   return file.startsWith('test/world/') || /\/world\/tap\.ts'$/m.test(readFileSync(file, 'utf8'))
 }
 
-/** The files of each process: first those that need their own, then those that need the world, then neighbours below a folder `test/x`. */
+/** The files of each process. Neighbours stay together, since they load the same modules. The largest groups come first. */
 function grouped(files: readonly string[]): readonly (readonly string[])[] {
-  const alone = files.filter(
-    (file) => IS_REAL.test(file) || isLong(file) || SETS_UP_ROOT.test(readFileSync(file, 'utf8')),
-  )
-  const folders = Map.groupBy(
-    files.filter((file) => !alone.includes(file)),
-    (file) => (needsWorld(file) ? 'test/world' : file.split('/').slice(0, -1).slice(0, 2).join('/')),
-  )
-  const groups = [...folders.values()].flatMap((rest) =>
-    Array.from({ length: Math.ceil(rest.length / TOGETHER_MAX) }, () => rest.splice(0, TOGETHER_MAX)),
-  )
-  return [...alone.map((file) => [file]), ...groups]
+  const kindOf = (file: string): string | boolean =>
+    isLong(file) || SETS_UP_ROOT.test(readFileSync(file, 'utf8')) ? file : needsWorld(file)
+  const groups = [...Map.groupBy(files, kindOf).values()].flatMap((rest) => {
+    const count = Math.ceil(rest.length / TOGETHER_MAX)
+    const size = Math.ceil(rest.length / count)
+    return Array.from({ length: count }, () => rest.splice(0, size))
+  })
+  return groups.toSorted((a, b) => b.length - a.length)
 }
 
 /** Runs files one after another in one process and prints a line for each. If the process ends early, a new one runs the rest. */
@@ -160,7 +158,10 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
     TAP_TIMEOUT: String(timeoutS * files.length),
     TEST_FILES: files.join('\n'),
   }
-  const flags = [...NODE_FLAGS, ...(needsWorld(files[0] ?? '') ? WORLD_FLAGS : [])]
+  const flags = [
+    ...NODE_FLAGS,
+    ...(needsWorld(files[0] ?? '') ? WORLD_FLAGS : kind === 'short' ? PLAIN_FLAGS : []),
+  ]
   // The argument is for tap alone: it names the temporary folders of the tests after the command line.
   const child = spawn(process.execPath, [...flags, TOGETHER, files[0] ?? ''], {
     env: { ...process.env, ...env },

@@ -5,7 +5,6 @@ import { Patience } from '../../../../runtime/patience.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 
 const folder = t.testdir()
-process.env.PATH = `${folder}:${process.env.PATH}`
 
 /** Waits for a Traefik with this process id, which logs nothing and answers after 100 s. */
 function awaitTraefik(Pid: number): Promise<void> {
@@ -20,6 +19,7 @@ function awaitTraefik(Pid: number): Promise<void> {
 }
 
 t.test('a Traefik gets more than a minute as long as its process works', async (t) => {
+  t.intercept(process, 'env', { value: { ...process.env, PATH: `${folder}:${process.env.PATH}` } })
   await t.resolves(awaitTraefik(process.pid))
   await t.rejects(awaitTraefik(0), /Traefik does not answer .*its log: empty/)
 })
