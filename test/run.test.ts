@@ -129,14 +129,13 @@ t.test('a file that sets up the root test has a process of its own', async (t) =
   const tell = "\nt.test('x', { skip: 'pid ' + process.pid }, () => {})"
   const { output } = runTests(t, {
     'a.mjs': tell,
-    'folder.mjs': `const folder = t.testdir()${tell}`,
     'jobs.mjs': `t.jobs = 2${tell}`,
     'limit.mjs': `t.setTimeout(20_000)${tell}`,
     'z.mjs': tell,
   })
   const pids = output.match(/pid \d+/g) ?? []
-  t.equal(pids[0], pids[4], 'the others share one')
-  t.equal(new Set(pids).size, 4)
+  t.equal(pids[0], pids[3], 'the others share one')
+  t.equal(new Set(pids).size, 3)
 })
 
 /** A file that runs `body` in a second process of the same command. */

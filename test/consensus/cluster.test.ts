@@ -1,6 +1,6 @@
-import t from 'tap'
 import { safety } from '../safety.ts'
 import { until } from '../until.ts'
+import { t } from '../world/tap.ts'
 import { get, set, TestCluster } from './cluster.ts'
 
 t.test('three nodes form one cluster and replicate writes made on any of them', async (t) => {

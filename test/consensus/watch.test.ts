@@ -1,7 +1,8 @@
 /** Catalogue B27: what a watcher of a key sees while leaders change, links break and snapshots replace the state. */
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { textToKey } from '../../consensus/state/keys.ts'
 import { until } from '../until.ts'
+import { t } from '../world/tap.ts'
 import { set, TestCluster } from './cluster.ts'
 
 const KEY = textToKey('k')

@@ -1,5 +1,5 @@
-import t from 'tap'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { localCluster } from '../local-cluster.ts'
 import { installedHost } from './doctor-host.ts'
 import { inProcess, runInProcess } from './run.ts'

@@ -1,5 +1,5 @@
-import t from 'tap'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { localCluster } from '../local-cluster.ts'
 
 t.test('without a quorum no command names the holder of a lease', async (t) => {

@@ -1,6 +1,6 @@
-import t from 'tap'
 import { storeSizeFindings } from '../../../agent/findings/rules/settings.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { localCluster } from '../local-cluster.ts'
 
 const GIB = 2 ** 30

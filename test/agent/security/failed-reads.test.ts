@@ -1,9 +1,9 @@
 import { Socket } from 'node:net'
-import t from 'tap'
 import { RevokedList } from '../../../agent/cluster/revocation/revoked-list.ts'
 import { silent } from '../../consensus/cluster.ts'
 import { tempDir } from '../../discovery/temp-dir.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { FakeConsensus } from '../http/fake-consensus.ts'
 import { closedServer, rules, startAccess } from './access/fixtures.ts'
 

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import t from 'tap'
 import { ConsensusError, outcomeUnknown } from '../../../consensus/errors.ts'
 import { CommandQueue } from '../../../consensus/etcd/command-queue.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 
 interface Transaction extends PromiseWithResolvers<readonly number[] | null> {
   readonly sizes: readonly number[]

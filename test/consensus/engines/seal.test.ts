@@ -1,7 +1,7 @@
-import t from 'tap'
 import { heritageOf } from '../../../consensus/engines/era.ts'
 import { StateMachine } from '../../../consensus/state/state-machine.ts'
 import { type Command, SEALED } from '../../../consensus/state/types.ts'
+import { t } from '../../world/tap.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 import { session } from './hosts.ts'
 

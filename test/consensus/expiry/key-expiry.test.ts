@@ -1,8 +1,8 @@
 import { pino } from 'pino'
-import t from 'tap'
 import { KeyExpiry } from '../../../consensus/expiry/key-expiry.ts'
 import type { Command, LogRecord } from '../../../consensus/state/types.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { TestCluster } from '../cluster.ts'
 import { bytes, Machine } from '../state/machine.ts'
 

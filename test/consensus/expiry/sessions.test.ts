@@ -1,6 +1,6 @@
-import t from 'tap'
 import { SessionTimers } from '../../../consensus/expiry/session-timers.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { TestCluster } from '../cluster.ts'
 import { SESSION } from '../state/machine.ts'
 

@@ -1,9 +1,8 @@
-import t from 'tap'
 import type { FollowAnswer } from '../../../consensus/feed/feed-messages.ts'
 import { textToKey } from '../../../consensus/state/keys.ts'
 import { TransportError } from '../../../consensus/transport/transport.ts'
-import { runsMs } from '../../held-up.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { set } from '../cluster.ts'
 import { FakeMember, Fleet, ManualClock, MEMBERS, SharedLog } from './feed-fixture.ts'
 
@@ -119,9 +118,9 @@ t.test('a feeder that hangs is left as soon as somebody has waited for an entry'
   const hung = follower.feeder ?? ''
   await hang(fleet, hung)
   grow(1)
-  const began = runsMs()
+  const began = performance.now()
   await follower.waitApplied(6).promise
-  t.ok(runsMs() - began < 3000)
+  t.ok(performance.now() - began < 3000)
   t.not(follower.feeder, hung)
 })
 
@@ -130,14 +129,14 @@ t.test('a feeder that begins to hang while somebody waits is left as soon', asyn
   follower.start(MEMBERS, 'a')
   await fleet.reaches(5)
   const hung = follower.feeder ?? ''
-  const began = runsMs()
+  const began = performance.now()
   const { promise } = follower.waitApplied(6)
   const before = fleet.asked.length
   await until(() => fleet.asked.length > before + 4, { why: 'it is asked a few times more' })
   await hang(fleet, hung)
   grow(1)
   await promise
-  t.ok(runsMs() - began < 3000, 'the request is younger than the wait')
+  t.ok(performance.now() - began < 3000, 'the request is younger than the wait')
   t.not(follower.feeder, hung)
 })
 

@@ -1,9 +1,9 @@
-import t from 'tap'
 import { ConsensusError } from '../../../consensus/errors.ts'
 import type { FeedOptions } from '../../../consensus/feed/feed.ts'
 import type { FollowAnswer, FollowRequest } from '../../../consensus/feed/feed-messages.ts'
 import { decodeEntry } from '../../../consensus/storage/entry-codec.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { set } from '../cluster.ts'
 import { FakeMember, ManualClock, SharedLog } from './feed-fixture.ts'
 

@@ -1,7 +1,7 @@
-import t from 'tap'
 import { decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 import { operationOf, type Passing } from '../network.ts'
 

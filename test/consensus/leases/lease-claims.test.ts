@@ -1,10 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import type { ConsensusClient } from '../../../consensus/client.ts'
 import { LeaseClaims } from '../../../consensus/leases/lease-claims.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { silent, TestCluster } from '../cluster.ts'
 
 const NAME = 'shop floor/1'

@@ -1,7 +1,8 @@
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { silent, TestCluster } from '../cluster.ts'
 
 /** Two keepers of the lease `l`; `a` holds it. `b` is the last choice, and yields unless an operator chose it. */

@@ -1,13 +1,13 @@
 import { once } from 'node:events'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { type HeldLease, whileHeld } from '../../../consensus/client.ts'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { LEASE_PREFIX, textToKey } from '../../../consensus/state/keys.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { systemClock } from '../../../runtime/clock.ts'
-import { runsMs } from '../../held-up.ts'
 import { reportAtEnd } from '../../safety.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { silent, TestCluster } from '../cluster.ts'
 
 const TTL_MS = 300
@@ -125,11 +125,11 @@ t.test('a holder that stops gives the lease back at once', async (t) => {
   const k = new Keepers(t)
   await k.start(3, 10_000)
   const first = await k.holder()
-  const before = runsMs()
+  const before = performance.now()
   await k.keepers.get(first)?.stop()
   t.equal(k.keepers.get(first)?.holds(LEASE), false)
   await k.holder(first)
-  t.ok(runsMs() - before < 5000, 'without waiting for its time to run out')
+  t.ok(performance.now() - before < 5000, 'without waiting for its time to run out')
   t.same(k.violations, [])
 })
 

@@ -1,8 +1,8 @@
-import t from 'tap'
 import { LeaseSession } from '../../../consensus/leases/lease-session.ts'
 import { decodeRecord } from '../../../consensus/state/codec.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { silent, TestCluster } from '../cluster.ts'
 import { overheard } from '../transport/overheard.ts'
 

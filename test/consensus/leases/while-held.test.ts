@@ -1,7 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { type HeldLease, type LeaseInfo, whileHeld } from '../../../consensus/client.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 
 /** A lease that the test moves, and tasks that end when the test says so. */
 function scene(t: Test, options: { survivesLapse?: boolean; retryMs?: number } = {}) {

@@ -1,4 +1,3 @@
-import t from 'tap'
 import {
   AUTOPILOT_DEFAULTS,
   autopilotCommand,
@@ -7,8 +6,8 @@ import {
 } from '../../../consensus/members/autopilot.ts'
 import { RAFT_DEFAULTS } from '../../../consensus/raft/options.ts'
 import { REPLICA_DEFAULTS } from '../../../consensus/replica/replica-options.ts'
-import { heldUpMs } from '../../held-up.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { set, TestCluster } from '../cluster.ts'
 import { Machine } from '../state/machine.ts'
 
@@ -109,15 +108,7 @@ t.test('every node, a client too, is told by the leader how the servers are', as
   const dead = await sick()
   t.ok(dead.lastContactMs > 100)
   t.ok(dead.stableSince >= before, 'since a moment ago')
-  // A leader that has stalled itself reports nothing about the time before.
-  const [earlier, later] = await until(
-    async () => {
-      const heldUp = heldUpMs()
-      const reports = [await sick(), await sick()]
-      return heldUpMs() === heldUp && reports
-    },
-    { why: 'two reports without a pause in between' },
-  )
+  const [earlier, later] = [await sick(), await sick()]
   t.equal(later?.stableSince, earlier?.stableSince, 'which does not move')
 })
 

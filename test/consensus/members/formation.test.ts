@@ -1,6 +1,6 @@
-import t from 'tap'
 import { decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { set, TestCluster } from '../cluster.ts'
 import { operationOf, type Passing } from '../network.ts'
 

@@ -1,7 +1,7 @@
-import t from 'tap'
 import { CORDONS } from '../../../consensus/client.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 
 const GRACE = { deadVoterGraceMs: 60_000, deadLearnerGraceMs: 60_000 }

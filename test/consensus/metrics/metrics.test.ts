@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client'
-import t from 'tap'
 import { ReplicaMetrics } from '../../../consensus/metrics/metrics.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { set, TestCluster } from '../cluster.ts'
 
 const GRACE = { deadVoterGraceMs: 400, deadLearnerGraceMs: 300 }

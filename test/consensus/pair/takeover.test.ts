@@ -1,14 +1,13 @@
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { OwnAccessCopy } from '../../../agent/security/access/state/own-copy.ts'
 import { ACCESS_PREFIX } from '../../../consensus/client.ts'
 import { INDEXES_PER_ROUND } from '../../../consensus/pair/rounds.ts'
 import { RecordMap } from '../../../consensus/records/record-map.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { get, set, silent } from '../cluster.ts'
 import { Hosts } from '../engines/hosts.ts'
 import { operationOf } from '../network.ts'
-
-t.jobs = 16
 
 /** Two nodes that both have `k=shared`. `a` is the only voter, unless both found the cluster. */
 async function pairOf(t: Test, founders = 'a'): Promise<Hosts> {

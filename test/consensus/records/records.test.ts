@@ -1,5 +1,5 @@
 import { pino } from 'pino'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { textToKey } from '../../../consensus/client.ts'
 import { Follower } from '../../../consensus/records/follower.ts'
 import { parseLike } from '../../../consensus/records/json.ts'
@@ -8,6 +8,7 @@ import { RecordMap } from '../../../consensus/records/record-map.ts'
 import { CHANGES_MAX } from '../../../consensus/state/recent-changes.ts'
 import { FakeConsensus } from '../../agent/http/fake-consensus.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 
 const decode = ({ value }: { value: Uint8Array }) => parseLike({ count: 0 }, value)
 

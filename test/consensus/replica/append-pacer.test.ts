@@ -1,8 +1,8 @@
-import t from 'tap'
 import { composeMessage } from '../../../consensus/raft/outgoing.ts'
 import type { Entry, Message, MessageType } from '../../../consensus/raft/types.ts'
 import { AppendPacer } from '../../../consensus/replica/append-pacer.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 
 const ENTRY: Entry = { index: 1, term: 1, type: 'normal', data: new Uint8Array() }
 

@@ -1,7 +1,8 @@
 import { mock } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { Gatherer } from '../../../consensus/replica/gatherer.ts'
+import { t } from '../../world/tap.ts'
 
 function scene(t: Test) {
   mock.timers.reset()

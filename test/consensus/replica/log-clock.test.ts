@@ -1,5 +1,5 @@
-import t from 'tap'
 import { LogClock } from '../../../consensus/replica/log-clock.ts'
+import { t } from '../../world/tap.ts'
 import { set, TestCluster } from '../cluster.ts'
 import { SESSION } from '../state/machine.ts'
 

@@ -1,9 +1,9 @@
-import t from 'tap'
 import { isBinaryRecord } from '../../../consensus/state/binary-record.ts'
 import { decodeRecord, encodeRecord } from '../../../consensus/state/codec.ts'
 import { decodeEntry } from '../../../consensus/storage/entry-codec.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 
 /** Three nodes. Those in `older` offer no binary records and drop frames with runs, as a release before them does. */

@@ -1,6 +1,6 @@
-import t from 'tap'
 import { ACCESS_PREFIX } from '../../../consensus/client.ts'
 import { RulesFence } from '../../../consensus/replica/rules-fence.ts'
+import { t } from '../../world/tap.ts'
 import { set, TestCluster } from '../cluster.ts'
 
 const TOKEN = `${ACCESS_PREFIX}token/a`

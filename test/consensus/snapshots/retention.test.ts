@@ -1,6 +1,6 @@
-import t from 'tap'
 import { beforeTail, sparingFollowers, trimLog } from '../../../consensus/snapshots/retention.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { get, set, TestCluster } from '../cluster.ts'
 import { RaftGroup } from '../raft/harness.ts'
 import { FaultyStore } from '../storage/faulty-store.ts'

@@ -1,4 +1,4 @@
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { initialConfiguration } from '../../../consensus/raft/configuration.ts'
 import type { SnapshotMeta } from '../../../consensus/raft/types.ts'
 import { type ReceivedSnapshot, SnapshotReceiver } from '../../../consensus/snapshots/snapshot-receiver.ts'
@@ -12,6 +12,7 @@ import { StateMachine } from '../../../consensus/state/state-machine.ts'
 import { answerRpc, type RpcRequest } from '../../../consensus/transport/rpc.ts'
 import { type Transport, TransportError } from '../../../consensus/transport/transport.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { set, TestCluster } from '../cluster.ts'
 import { operationOf } from '../network.ts'
 

@@ -1,7 +1,7 @@
-import t from 'tap'
 import { ConsensusError } from '../../../consensus/errors.ts'
 import { PatientStore } from '../../../consensus/storage/patient-store.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { bytes, entriesOf } from '../raft/harness.ts'
 import { logStoreConformance } from './conformance.ts'
 import { FaultyStore } from './faulty-store.ts'

@@ -1,7 +1,7 @@
-import t from 'tap'
 import { encodeDelta, encodeMessage } from '../../../discovery/catalog/codec.ts'
 import { NodeTombstones, TOMBSTONE_KEPT_MS, TOMBSTONES_MAX } from '../../../discovery/catalog/tombstones.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { FakeNetwork } from '../fake-mesh.ts'
 import { cluster, liar, type Node, rejected, sees } from './cluster.ts'
 import { delta, message, record, sealed, service } from './fixtures.ts'

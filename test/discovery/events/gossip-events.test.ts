@@ -1,10 +1,10 @@
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
-import t from 'tap'
 import { encodeEvent } from '../../../discovery/events/codec.ts'
 import { GossipEvents } from '../../../discovery/events/gossip-events.ts'
 import type { UserEvent } from '../../../discovery/events/types.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { FakeNetwork } from '../fake-mesh.ts'
 
 const log = pino({ level: 'silent' })

@@ -1,10 +1,10 @@
-import t from 'tap'
 import type { CheckStatus } from '../../../discovery/catalog/types.ts'
 import { type AliasKind, aliasResult } from '../../../discovery/health/alias-check.ts'
 import { CheckRunner } from '../../../discovery/health/runner.ts'
 import { FakeCatalog } from '../../agent/http/fake-discovery.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { tempDir } from '../temp-dir.ts'
 import { definition, memoryLog, service } from './fixtures.ts'
 

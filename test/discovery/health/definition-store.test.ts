@@ -1,8 +1,8 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import t from 'tap'
 import { DefinitionStore } from '../../../discovery/health/definition-store.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { capturedLog } from '../mesh/cluster.ts'
 import { tempDir } from '../temp-dir.ts'
 

@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import t from 'tap'
 import { announcement, KEYS_META } from '../../../discovery/keyring/announcement.ts'
 import { ClusterKeyring } from '../../../discovery/keyring/cluster-keyring.ts'
 import { RingStore } from '../../../discovery/keyring/ring-store.ts'
@@ -10,8 +9,8 @@ import {
   keyFingerprint,
   parseClusterKey,
 } from '../../../discovery/mesh/handshake/cluster-key.ts'
-import { heldUpMs } from '../../held-up.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { bytes, capturedLog, makeNode, type TestScope, WARN } from '../mesh/cluster.ts'
 import { tempDir } from '../temp-dir.ts'
 
@@ -84,7 +83,6 @@ t.test('key-rotation-no-loss: five nodes change their key under traffic, and not
   }
 
   const lost: string[] = []
-  const heldUpBefore = heldUpMs()
   let asked = 0
   let done = false
   const traffic = nodes.map(async (node) => {
@@ -112,12 +110,10 @@ t.test('key-rotation-no-loss: five nodes change their key under traffic, and not
   await Promise.all(traffic)
   t.same(lost, [])
   t.ok(asked > 200)
-  // Nobody answered while the machine let none of them run.
-  const wasHeldUp = heldUpMs() - heldUpBefore > 500
   for (const node of nodes) {
     t.same(node.events, [], `${node.name} lost no connection`)
     const suspected = node.seen.filter((text) => !text.endsWith('alive'))
-    if (!wasHeldUp) t.same(suspected, [], `${node.name} suspected nobody`)
+    t.same(suspected, [], `${node.name} suspected nobody`)
     t.notMatch(JSON.stringify(node.lines), Buffer.from(next).toString('base64'))
   }
 

@@ -1,6 +1,6 @@
-import t from 'tap'
 import { decodeGossip, encodeGossip } from '../../../discovery/mesh/gossip.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { bytes, makeNode, text } from './cluster.ts'
 
 const NODES = 16

@@ -1,8 +1,8 @@
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { SwimMembership } from '../../../discovery/membership/swim-membership.ts'
 import { PARTING_CHANNEL } from '../../../discovery/mesh/channels/channels.ts'
-import { heldUpMs } from '../../held-up.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { tempDir } from '../temp-dir.ts'
 import { bytes, capturedLog, makeNode, metric, type TestScope, text } from './cluster.ts'
 
@@ -60,10 +60,7 @@ t.test('ten nodes that keep four connections each', { timeout: 120_000 }, async 
       most = Math.max(most, node.mesh.connected().length)
     })
   }
-  const heldUpBefore = heldUpMs()
   const nobodySuspected = (t: Test, others: readonly Node[], but = '') => {
-    // Nobody answered while the machine let none of them run.
-    if (heldUpMs() - heldUpBefore >= 500) return
     const suspected = others.flatMap((node) =>
       node.suspected.filter((each) => but === '' || !each.startsWith(`${but} `)),
     )

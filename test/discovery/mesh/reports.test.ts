@@ -1,7 +1,7 @@
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises'
-import t from 'tap'
 import { ReportCache } from '../../../discovery/mesh/report-cache.ts'
 import { NodeReports, OVERLOADED_REPORT } from '../../../discovery/mesh/reports.ts'
+import { t } from '../../world/tap.ts'
 import { FakeNetwork } from '../fake-mesh.ts'
 import { fakeReports } from '../fake-reports.ts'
 

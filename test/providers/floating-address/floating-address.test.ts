@@ -1,4 +1,4 @@
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { AddressLock } from '../../../consensus/leases/address-lock.ts'
 import { LeaseKeeper } from '../../../consensus/leases/leases.ts'
 import { AGENT_SESSION_NAME, isAgentSession } from '../../../consensus/leases/session-names.ts'
@@ -9,6 +9,7 @@ import { systemClock } from '../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../consensus/cluster.ts'
 import { reportAtEnd, safety } from '../../safety.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 
 const ADDRESS = '192.0.2.250'
 const LEASE = 'lb_leader'

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { Enforcer } from '../../../providers/guard/enforcer.ts'
 import {
   DEADLINES_FILE,
@@ -11,6 +11,7 @@ import {
 } from '../../../providers/guard/files.ts'
 import type { RunningContainer } from '../../../providers/guard/overdue.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 
 const SHOP: RunningContainer = { id: 'shop', name: 'shop', labels: { [LEASE_LABEL]: 'project/shop' } }
 const never = new Promise<never>(() => {})

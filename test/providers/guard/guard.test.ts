@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises'
-import t from 'tap'
 import { guardFindings } from '../../../agent/features/docker/guard/part.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { GuardedHost } from './guarded-host.ts'
 
 t.test('a silent guard stays while it is busy, and its successor gets twice the time', async (t) => {

@@ -1,4 +1,3 @@
-import t from 'tap'
 import { LEASE_PREFIX, NOTIFY_PREFIX } from '../../../consensus/client.ts'
 import { noLeader } from '../../../consensus/errors.ts'
 import { DeliveryError } from '../../../providers/notify/errors.ts'
@@ -12,6 +11,7 @@ import {
 import type { Deliver } from '../../../providers/notify/receivers/deliver.ts'
 import { startWorkers } from '../../../providers/notify/workers.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { Bench, cause, messageOf } from './fixtures.ts'
 
 const down = () => new DeliveryError('NTF_FAILED', 'down')

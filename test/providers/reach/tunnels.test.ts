@@ -2,10 +2,10 @@ import { once } from 'node:events'
 import { Agent, createServer, request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { setImmediate } from 'node:timers/promises'
-import t from 'tap'
 import { record, service } from '../../discovery/catalog/fixtures.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { hosts, outcome, serve } from './hosts.ts'
 
 const ROUTED = ['traefik.enable=true']

@@ -1,6 +1,5 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
-import t from 'tap'
 import type { RoleDriver } from '../../../providers/roles/driver.ts'
 import { driver as mongodb } from '../../../providers/roles/mongodb/driver.ts'
 import { driver as postgresql } from '../../../providers/roles/postgresql.ts'
@@ -9,6 +8,7 @@ import { RoleWatch } from '../../../providers/roles/watch.ts'
 import { systemClock, type Timers } from '../../../runtime/clock.ts'
 import { fc } from '../../fast-check.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 
 const login = { user: '', password: 'precious', database: '', advice: '' }
 

@@ -1,10 +1,10 @@
-import t from 'tap'
 import { renderTraefik } from '../../../providers/traefik/document/render.ts'
 import { explainService } from '../../../providers/traefik/explain.ts'
 import { LoopbackNames } from '../../../providers/traefik/targets/loopback-names.ts'
 import { standingIn } from '../../../providers/traefik/view/reader.ts'
 import { standIns } from '../../../providers/traefik/view/remembered.ts'
 import { until } from '../../until.ts'
+import { t } from '../../world/tap.ts'
 import { FakeCatalog, type InstanceSpec, instance } from './fixtures.ts'
 
 const ON_LOOPBACK = { port: 8500, address: '127.0.0.1', isEverywhere: false }

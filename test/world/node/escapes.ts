@@ -6,7 +6,7 @@ import { refusals, replace } from './replace.ts'
 
 /** The kinds of Node's asynchronous resources that wait for nothing outside the process. */
 const HARMLESS =
-  /^(TickObject|Microtask|HTTPINCOMINGMESSAGE|HTTPCLIENTREQUEST|DNSCHANNEL|QueuedRequest|bound-anonymous-fn|content-type-parser:run|STREAM_END_OF_STREAM|ZLIB|\w+REQUEST)$/
+  /^(TickObject|Microtask|HTTPINCOMINGMESSAGE|HTTPCLIENTREQUEST|DNSCHANNEL|QueuedRequest|bound-anonymous-fn|content-type-parser:run|STREAM_END_OF_STREAM|ZLIB|tap\.Test|\w+REQUEST)$/
 
 /**
  * Fails the scene when one of its processes waits for something real, which would make it depend on the speed of the machine. Real

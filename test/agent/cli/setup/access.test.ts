@@ -1,12 +1,13 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { plan } from '../../../../agent/cli/access/setup-steps.ts'
 import { ApiClient } from '../../../../agent/cli/api-client.ts'
 import type { Unit } from '../../../../agent/cluster/joining/host/unit.ts'
 import type { SetupHost } from '../../../../agent/contract/setup.ts'
 import { reservePorts } from '../../../real/ports.ts'
+import { t } from '../../../world/tap.ts'
 import { localCluster } from '../../local-cluster.ts'
 import { runInProcess } from '../run.ts'
 
@@ -36,9 +37,7 @@ async function member(t: Test) {
   }
   const ask = async (path: string, secret = ''): Promise<number> => {
     const headers = { 'user-agent': 'Go-http-client/1.1', ...(secret && { 'x-consul-token': secret }) }
-    const answer = await fetch(`http://${n1.address}${path}`, { headers })
-    await answer.arrayBuffer()
-    return answer.status
+    return (await n1.ask(path, { headers })).status
   }
   return { step, ask, file: join(files, 'operator.token') }
 }

@@ -1,10 +1,11 @@
 import { pino } from 'pino'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { OwnIds } from '../../../../agent/cluster/external/own-ids.ts'
 import { LocalRecord } from '../../../../discovery/catalog/local-record.ts'
 import { check, service } from '../../../discovery/catalog/fixtures.ts'
 import { tempDir } from '../../../discovery/temp-dir.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { externalHarness } from '../../http/external-harness.ts'
 
 const NODE = { Node: 'n3', SkipNodeUpdate: true }

@@ -1,4 +1,3 @@
-import t from 'tap'
 import { ClusterLeases } from '../../../../agent/cluster/lease-eligibility/cluster-leases.ts'
 import { IngressPlacement } from '../../../../agent/features/load-balancer/placement.ts'
 import { writerPolicy } from '../../../../agent/features/public-dns/eligibility.ts'
@@ -6,6 +5,7 @@ import { systemClock } from '../../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../../consensus/cluster.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 t.test('a move that would be undone at once is refused, and the lease stays', async (t) => {
   const cluster = new TestCluster()

@@ -1,9 +1,9 @@
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
-import t from 'tap'
 import { SessionInvalidation } from '../../../../agent/cluster/session-invalidation/session-invalidation.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
 import type { CatalogNode } from '../../../../discovery/catalog/types.ts'
+import { t } from '../../../world/tap.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 import { catalogOf, node } from './catalog-fixture.ts'
 

@@ -1,8 +1,8 @@
-import t from 'tap'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { type LocalNode, localCluster } from '../../local-cluster.ts'
 
-const get = async (node: LocalNode, path: string) => (await fetch(`http://${node.address}${path}`)).text()
+const get = async (node: LocalNode, path: string) => (await node.ask(path)).text
 
 t.test('whole agents follow the settings of their cluster', { timeout: 90_000 }, async (t) => {
   const file = { providers: { traefik: { domain: 'old.example', settle: '0s' } } }

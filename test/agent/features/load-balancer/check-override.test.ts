@@ -1,5 +1,5 @@
-import t from 'tap'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { localCluster } from '../../local-cluster.ts'
 
 t.test('an override decides about the fitness of a node, and ends by itself', async (t) => {

@@ -1,11 +1,12 @@
 import { join } from 'node:path'
 import { pino } from 'pino'
 import { Registry } from 'prom-client'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { LoadBalancer } from '../../../../agent/features/load-balancer/load-balancer.ts'
 import { PortsCheck } from '../../../../agent/features/load-balancer/ports-check.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 import { loadConfig, withOptions } from '../../tables.ts'
 

@@ -3,11 +3,11 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import t from 'tap'
 import { loopback } from '../../../../agent/features/projects/exec/part.ts'
 import { serve } from '../../../../agent/features/projects/exec/serve.ts'
 import { runCli } from '../../../../agent/run-cli.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { projectServer, requestOf, WEB } from './api/server.ts'
 
 const dial = (port: number): Socket =>

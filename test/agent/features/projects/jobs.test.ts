@@ -1,5 +1,5 @@
 import pino from 'pino'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { jobFindings } from '../../../../agent/features/projects/jobs/findings.ts'
 import { JobDispatcher } from '../../../../providers/projects/jobs/dispatcher.ts'
 import {
@@ -11,6 +11,7 @@ import {
 } from '../../../../providers/projects/model/job-history.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { projectServer, requestOf, WEB } from './api/server.ts'
 
 const MINUTE = 60_000

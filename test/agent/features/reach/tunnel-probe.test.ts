@@ -1,8 +1,8 @@
-import t from 'tap'
 import { listenerSource } from '../../../../agent/features/reach/findings.ts'
 import { tunnelProbes } from '../../../../agent/features/reach/tunnel-probe.ts'
 import { hosts, serve } from '../../../providers/reach/hosts.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 t.test('status names a tunnel that leads to a closed port, and spares the others', async (t) => {
   const {

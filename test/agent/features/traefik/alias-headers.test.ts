@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
 import { parse } from 'yaml'
 import { hasAliasOption } from '../../../../agent/features/traefik/setup/alias-headers.ts'
 import { TraefikFolder } from '../../../../agent/features/traefik/setup/folder.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { inProcess } from '../../cli/run.ts'
 import { localCluster } from '../../local-cluster.ts'
 
@@ -66,7 +66,7 @@ t.test('a Traefik that keeps aliases is reported once a login names its user in 
   const isReported = async (served: string, headers = {}) => {
     await until(async () => {
       const init = { headers: { 'user-agent': 'Traefik/3.7.20', ...headers } }
-      return (await (await fetch(`http://${n1.address}/api/v1/traefik`, init)).text()).includes(served)
+      return (await n1.ask('/api/v1/traefik', init)).text.includes(served)
     })
     return (await n1.run('doctor')).out.includes('login-user-forgeable')
   }

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
 import { findHidden } from '../../../../providers/traefik/document/hidden.ts'
 import { atOnce } from '../../../../runtime/steps.ts'
 import { FakeCatalog, type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
 import { viewOf } from '../../../providers/traefik/views.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { localCluster } from '../../local-cluster.ts'
 
 type Router = Readonly<Record<string, string>>
@@ -103,7 +103,7 @@ t.test('status and explain name the service, until it is gone', async (t) => {
     return n1.put('/v1/agent/service/register', { Name: 'aaa', Port: 8081, Tags })
   }
   const found = async () => {
-    const { findings } = await (await fetch(`http://${n1.address}/api/v1/findings`)).json()
+    const { findings } = JSON.parse((await n1.ask('/api/v1/findings')).text)
     return findings.filter(({ code }: { code: string }) => code === 'route-hidden')
   }
   await register({ rule: WWW, ...HIGH })

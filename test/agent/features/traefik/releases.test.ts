@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
 import {
   type Evidence,
   releaseFindings,
@@ -11,6 +10,7 @@ import { IMAGE, RELEASE } from '../../../../agent/features/traefik/setup/static-
 import { readContainer } from '../../../../providers/docker/engine/container.ts'
 import { hasFlaw, RETRY_FLAW, VULNERABILITIES } from '../../../../providers/traefik/releases.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { type LocalNode, localCluster } from '../../local-cluster.ts'
 import { TRAEFIK_DEFAULTS } from '../../tables.ts'
 
@@ -121,9 +121,9 @@ t.test('an update keeps the repository that the operator chose, and never goes b
 })
 
 async function hasRetries(node: LocalNode): Promise<boolean> {
-  const answer = await fetch(`http://${node.address}/api/v1/traefik`)
-  if (!answer.ok) throw new Error(await answer.text())
-  return (await answer.text()).includes('constellation.retries')
+  const { status, text } = await node.ask('/api/v1/traefik')
+  if (status !== 200) throw new Error(text)
+  return text.includes('constellation.retries')
 }
 
 t.test('an agent whose file has 3.7.6 and retries starts, adds none, and says so', async (t) => {
@@ -156,10 +156,10 @@ t.test('settings set does not bring 3.7.6 or 3.7.7 together with retries', async
     until(
       async () =>
         (
-          await fetch(`http://${n2.address}/api/v1/traefik`, {
+          await n2.ask('/api/v1/traefik', {
             headers: { 'user-agent': `Traefik/${release}` },
           })
-        ).ok,
+        ).status === 200,
     )
   await poll('3.7.6')
   t.match(await set(RETRIES, 'true'), { code: 1, err: /n2 could not apply this.*its Traefik is 3.7.6/ })

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import t from 'tap'
 import { planMemory, RouteMemory } from '../../../../agent/features/traefik/route-memory.ts'
 import { type Remembered, readRemembered } from '../../../../providers/traefik/view/remembered.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { memoryLog } from '../../../discovery/health/fixtures.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 
 const textOf = (rule: string) =>

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
-import t, { type Test } from 'tap'
+import real, { type Test } from 'tap'
 import {
   emptyRouteFindings,
   serverSources,
@@ -13,6 +13,7 @@ import { ImmutableMap } from '../../../../runtime/immutable-map.ts'
 import { certificate } from '../../../discovery/health/certificate.ts'
 import { type InstanceSpec, instance } from '../../../providers/traefik/fixtures.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { localCluster } from '../../local-cluster.ts'
 import { TRAEFIK_DEFAULTS } from '../../tables.ts'
 
@@ -140,7 +141,7 @@ t.test('no request goes to what Traefik on this host would not send HTTP/1.1 to'
   t.same(requests, [])
 })
 
-t.test('an error is found behind TLS, and a demand for a client certificate is none', async (t) => {
+real.test('an error is found behind TLS, and a demand for a client certificate is none', async (t) => {
   const files = certificate(t.testdir())
   if (files === null) return t.pass(t.name, { skip: 'needs openssl to make a certificate' })
   const found = async (options: object) => {
@@ -183,7 +184,7 @@ t.test('status names a service whose last copy is gone', async (t) => {
   const { n1 } = await localCluster(t, ['n1'])
   const Tags = Object.entries(RULE).map((label) => label.join('='))
   await n1.put('/v1/agent/service/register', { Name: 'web', Port: 80, Tags })
-  await until(async () => (await fetch(`http://${n1.address}/v1/kv/constellation/traefik/service/web`)).ok)
+  await until(async () => (await n1.ask('/v1/kv/constellation/traefik/service/web')).status === 200)
   t.notMatch((await n1.run('status')).out, /no-server/)
   await n1.put('/v1/agent/service/deregister/web')
   t.match(

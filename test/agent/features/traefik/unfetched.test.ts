@@ -1,13 +1,13 @@
 import { once } from 'node:events'
 import { Agent, get } from 'node:http'
-import t from 'tap'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { localCluster } from '../../local-cluster.ts'
 
 t.test('a stopped Traefik is only a warning where no address and no zone lead visitors to it', async (t) => {
   const { n1 } = await localCluster(t, ['n1'])
   const url = `http://${n1.address}/api/v1`
-  await until(async () => (await fetch(`${url}/traefik`)).ok)
+  await until(async () => (await n1.ask('/api/v1/traefik')).status === 200)
   await until(async () => /lb_leader +n1/.test((await n1.run('leases')).out))
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   for (let i = 0; i < 3; i++) {

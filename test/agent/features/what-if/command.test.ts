@@ -1,8 +1,8 @@
-import t from 'tap'
 import type { WhatIfAnswer } from '../../../../agent/features/what-if/answers.ts'
 import { ZONE } from '../../../providers/public-dns/servers/test-zone.ts'
 import { startWebhook } from '../../../providers/public-dns/servers/webhook.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { runInProcess } from '../../cli/run.ts'
 import { localCluster } from '../../local-cluster.ts'
 

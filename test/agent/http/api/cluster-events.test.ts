@@ -1,8 +1,9 @@
 import { pino } from 'pino'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { clusterEventTexts } from '../../../../agent/http/api/cluster-events.ts'
 import { ClusterEventLog, EVENTS_KEPT } from '../../../../agent/telemetry/cluster-events/event-log.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { harness, listen } from '../harness.ts'
 import { openStream, StreamReader } from '../stream-reader.ts'
 

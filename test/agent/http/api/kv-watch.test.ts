@@ -1,7 +1,8 @@
 import { get as httpGet, type IncomingMessage, type ServerResponse } from 'node:http'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { CHANGES_MAX } from '../../../../consensus/state/recent-changes.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { harness, listen } from '../harness.ts'
 import { openStream, StreamReader } from '../stream-reader.ts'
 

@@ -1,6 +1,6 @@
-import t from 'tap'
 import type { ServiceInstance } from '../../../../discovery/catalog/types.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { harness } from '../harness.ts'
 
 function service(id: string, name: string): ServiceInstance {

@@ -1,6 +1,7 @@
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import type { HealthCheck, ServiceInstance } from '../../../../discovery/catalog/types.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { type Harness, harness } from '../harness.ts'
 
 function service(id: string, name: string, more: Partial<ServiceInstance> = {}): ServiceInstance {

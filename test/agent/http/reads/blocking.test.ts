@@ -1,7 +1,6 @@
 import { get } from 'node:http'
-import t from 'tap'
-import { runsMs } from '../../../held-up.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { dial, type Harness, harness, listen, readAll } from '../harness.ts'
 
 interface Answer {
@@ -147,13 +146,13 @@ t.test('closing the server answers everybody at once', async (t) => {
   const nodes = await dial(port, `GET /v1/catalog/nodes?index=${h.catalog.index} HTTP/1.1\r\nHost: x\r\n\r\n`)
   const texts = [readAll(key), readAll(nodes)]
   await parked(h, 2)
-  const startedAt = runsMs()
+  const startedAt = performance.now()
   await h.app.close()
   for (const text of await Promise.all(texts)) {
     t.match(text, /^HTTP\/1\.1 200/)
     t.match(text, /connection: close/i)
   }
-  t.ok(runsMs() - startedAt < 2_000)
+  t.ok(performance.now() - startedAt < 2_000)
 })
 
 t.test('no more than the bound may wait', async (t) => {

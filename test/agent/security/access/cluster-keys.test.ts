@@ -1,7 +1,7 @@
-import t from 'tap'
 import { CLUSTER_KEYS, clusterKeyOf } from '../../../../consensus/client.ts'
 import { ask } from '../../../real/http.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { listen } from '../../http/harness.ts'
 import { openStream, StreamReader } from '../../http/stream-reader.ts'
 import { closedServer, rules } from './fixtures.ts'

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
 import { ask } from '../../../real/http.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
 import { clientOf, closedServer, openServer, rules } from './fixtures.ts'
 

@@ -1,6 +1,6 @@
-import t from 'tap'
 import { ask } from '../../../real/http.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { dial, listen, readAll } from '../../http/harness.ts'
 import { openStream, StreamReader } from '../../http/stream-reader.ts'
 import { closedServer, FILTERED, rules } from './fixtures.ts'

@@ -1,6 +1,5 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
 import { ClusterEventLog } from '../../../../agent/telemetry/cluster-events/event-log.ts'
 import type { ClusterEventType } from '../../../../agent/telemetry/cluster-events/event-types.ts'
 import { Journal, KEPT_MS } from '../../../../agent/telemetry/timeline/journal.ts'
@@ -11,6 +10,7 @@ import { silent } from '../../../consensus/cluster.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
 import { fakeReports } from '../../../discovery/fake-reports.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { type LocalNode, localCluster } from '../../local-cluster.ts'
 import { closedServer, rules } from '../../security/access/fixtures.ts'
 
@@ -113,12 +113,12 @@ t.test('a token sees its own nodes and services, and the limit counts these', as
 t.test('an agent that was down shows what it missed, and its start invents nothing', async (t) => {
   const { n1, n3 } = await localCluster(t, ['n1', 'n2', 'n3'])
   const read = async (node: LocalNode, query: string) =>
-    textsOf(Object(await (await fetch(`http://${node.address}/api/v1/timeline?${query}`)).json()).entries)
+    textsOf(JSON.parse((await node.ask(`/api/v1/timeline?${query}`)).text).entries)
   await n3.stop()
   await n1.put('/v1/agent/service/register', { Name: 'web', Port: 80 })
   await n1.put('/v1/agent/service/deregister/web')
   await n3.start()
-  await until(async () => (await fetch(`http://${n3.address}/readyz`)).ok)
+  await until(async () => (await n3.ask('/readyz')).status === 200)
   await until(async () => (await read(n1, 'node=n3&kind=node-joined')).length > 1)
   for (const node of [n1, n3]) {
     t.same(await read(node, 'service=web'), [

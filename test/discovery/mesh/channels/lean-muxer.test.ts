@@ -1,8 +1,8 @@
 import type { StreamMuxerFactory } from '@libp2p/interface'
 import { multiaddrConnectionPair } from '@libp2p/utils'
 import { yamux } from '@libp2p/yamux'
-import t from 'tap'
 import { leanMuxer } from '../../../../discovery/mesh/channels/lean-muxer.ts'
+import { t } from '../../../world/tap.ts'
 
 const HEADER_BYTES = 12
 const WINDOW_UPDATE = 1

@@ -4,8 +4,9 @@ import { pipeline } from 'node:stream'
 import { mock } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { AbstractMessageStream } from '@libp2p/utils'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { makeNode } from '../cluster.ts'
 
 const PATIENT = { timeoutMs: 10_000 }

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net'
 import { mock } from 'node:test'
-import t from 'tap'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { bytes, makeNode, metric } from '../cluster.ts'
 
 const CHANNELS = ['x', 'y', 'z']

@@ -1,7 +1,7 @@
 import { connect as connectTcp, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
-import t from 'tap'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { bytes, makeNode, metric, type TestScope, text } from '../cluster.ts'
 
 type Node = Awaited<ReturnType<typeof makeNode>>

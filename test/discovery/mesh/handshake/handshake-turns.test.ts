@@ -1,7 +1,7 @@
 import type { MessageStream } from '@libp2p/interface'
-import t from 'tap'
 import { HandshakeTurns } from '../../../../discovery/mesh/handshake/handshake-turns.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 const connection = () => new EventTarget() as unknown as MessageStream
 const never = new AbortController().signal

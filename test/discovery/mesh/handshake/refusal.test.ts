@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { connect } from 'node:net'
 import type { MessageStream } from '@libp2p/interface'
-import t from 'tap'
 import { generateClusterKey, parseClusterKey } from '../../../../discovery/mesh/handshake/cluster-key.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 import { bytes, INFO, type LogLine, makeNode, metric, text, WARN } from '../cluster.ts'
 import { CLAIMS, claim, SAID_BY_A_STRANGER, startStranger } from '../stranger.ts'
 

@@ -1,5 +1,5 @@
 import { pino } from 'pino'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import type { HeldLease } from '../../../../consensus/client.ts'
 import {
   OPEN_MAX,
@@ -9,6 +9,7 @@ import {
 import { FakeConsensus } from '../../../agent/http/fake-consensus.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 const { signal } = new AbortController()
 const LEASE: HeldLease = {

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream'
-import t from 'tap'
 import { copyOutput } from '../../../../providers/docker/engine/process-output.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 t.test('a slow reader holds up a running process, but not the rest of one that has ended', async (t) => {
   const socket = new PassThrough({ objectMode: true })

@@ -2,12 +2,13 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { PassThrough, Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { downloads, meter } from '../../../../providers/projects/images/progress.ts'
 import { type PackedImage, receive, STALL_MS, send } from '../../../../providers/projects/images/transfer.ts'
 import { abortable } from '../../../../runtime/wait.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 /** A receiver that has asked, and the other end of its socket. */
 async function asking(t: Test) {

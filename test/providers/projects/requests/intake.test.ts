@@ -1,12 +1,12 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { gzipSync } from 'node:zlib'
-import t from 'tap'
 import { message } from '../../../../consensus/etcd/protobuf.ts'
 import { INTAKE, Intake } from '../../../../providers/projects/requests/intake.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 const CLOCK = { now: () => 0, wall: () => 1000, after: systemClock.after }
 

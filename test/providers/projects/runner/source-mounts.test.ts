@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { SourceMounts } from '../../../../providers/projects/runner/source-mounts.ts'
 import type { Blobs } from '../../../../providers/sources/blobs.ts'
 import { buildManifest, hashOf, type Manifest } from '../../../../providers/sources/manifest.ts'
@@ -11,6 +11,7 @@ import { silent } from '../../../consensus/cluster.ts'
 import { MEMORY_DIR } from '../../../memory-dir.ts'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 /** Real folders for the source `site`, which has the one file `page`. A test changes `world`. */
 async function mountsIn(t: Test, root = join(mkdtempSync(join(MEMORY_DIR, 'mounts-')), 'mounts')) {

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { hashOf } from '../../../../providers/sources/manifest.ts'
 import { watchOrigins } from '../../../../providers/sources/origins/watchers.ts'
@@ -15,6 +15,7 @@ import { silent } from '../../../consensus/cluster.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
+import { t } from '../../../world/tap.ts'
 
 const ORIGIN = {
   kind: 'http',

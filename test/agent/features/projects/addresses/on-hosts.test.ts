@@ -1,4 +1,3 @@
-import t from 'tap'
 import { LockedAddress } from '../../../../../agent/features/projects/addresses/locked-address.ts'
 import { NotYet } from '../../../../../providers/projects/model/errors.ts'
 import { awaitAddress } from '../../../../../providers/projects/runner/address-wait.ts'
@@ -7,6 +6,7 @@ import { clock, inVirtualTime, sleep } from '../../../../providers/floating-addr
 import { Machine } from '../../../../providers/floating-address/world.ts'
 import { safety } from '../../../../safety.ts'
 import { seededRandom } from '../../../../seeded-random.ts'
+import { t } from '../../../../world/tap.ts'
 
 const address = '192.0.2.53'
 

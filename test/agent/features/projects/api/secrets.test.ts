@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import t from 'tap'
 import {
   namesOfHistory,
   SEALED_BYTES_MAX,
@@ -10,6 +9,7 @@ import { systemClock } from '../../../../../runtime/clock.ts'
 import { silent } from '../../../../consensus/cluster.ts'
 import { safety } from '../../../../safety.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { site } from '../standby/site.ts'
 import { projectServer, requestOf, WEB, WITH_SECRET } from './server.ts'
 

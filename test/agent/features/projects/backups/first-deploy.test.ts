@@ -1,7 +1,8 @@
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { surveyOf } from '../../../../../providers/projects/data/survey.ts'
 import { NOTHING_FOUND } from '../../../../providers/projects/schedule/standby/model.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { WEB } from '../api/server.ts'
 import { declaredSite, fileWith, RIGHT } from './declared-site.ts'
 

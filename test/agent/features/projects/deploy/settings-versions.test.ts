@@ -1,8 +1,8 @@
 /* Where the settings in the file meet versions: jobs, automatic updates, the history and failures. */
 
-import t from 'tap'
 import { SEALED } from '../../../../../providers/projects/model/store.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { requestOf, WITH_DB, withKey } from '../api/server.ts'
 import { declaredSite, RIGHT } from '../backups/declared-site.ts'
 import { copies, SHOP, SPLIT, splitSite } from '../groups/site.ts'

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pino } from 'pino'
-import t from 'tap'
 import { SavedGuards } from '../../../../../agent/features/projects/domains/saved-guards.ts'
 import { keptDefinitions } from '../../../../../agent/features/projects/findings/rules/routes.ts'
 import { completingLoop } from '../../../../../agent/features/projects/ports/completing.ts'
@@ -11,6 +10,7 @@ import { SEALED, sealedNamesOf } from '../../../../../providers/projects/model/s
 import { unguardedOnAbsent } from '../../../../../providers/projects/schedule/guard-texts.ts'
 import { withKeptGuards } from '../../../../../providers/projects/schedule/kept-guards.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { requestOf } from '../api/server.ts'
 import {
   ADMIN,

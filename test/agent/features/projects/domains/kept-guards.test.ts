@@ -1,6 +1,5 @@
 import { join } from 'node:path'
 import { pino } from 'pino'
-import t from 'tap'
 import { formerGuardsOf } from '../../../../../agent/features/projects/backups/guards.ts'
 import { SavedGuards } from '../../../../../agent/features/projects/domains/saved-guards.ts'
 import { closedPorts } from '../../../../../agent/features/projects/findings/rules/routes.ts'
@@ -11,6 +10,7 @@ import { idOf } from '../../../../../providers/projects/runner/plan/versions.ts'
 import { unguardedOnAbsent } from '../../../../../providers/projects/schedule/guard-texts.ts'
 import { otherSetUp } from '../../../../../providers/projects/spec/set-up.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { requestOf, withKey } from '../api/server.ts'
 import {
   ADMIN,

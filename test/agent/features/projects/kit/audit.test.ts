@@ -1,5 +1,5 @@
-import t from 'tap'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { recording } from '../../../security/audit/recording.ts'
 import { projectServer, requestOf, WEB } from '../api/server.ts'
 import { clusterWithTargets } from '../backups/cluster-with-targets.ts'

@@ -2,11 +2,12 @@ import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import { Writable } from 'node:stream'
 import { Counter, Gauge, Histogram } from 'prom-client'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { textLine } from '../../../../../agent/http/consul/agent/monitor.ts'
 import { createLogger } from '../../../../../agent/telemetry/log.ts'
 import { LogFeed } from '../../../../../agent/telemetry/log-feed.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { harness, listen } from '../../harness.ts'
 
 t.test('metrics in the shape of Consul', async (t) => {

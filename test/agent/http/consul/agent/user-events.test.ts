@@ -1,7 +1,7 @@
-import t from 'tap'
 import { listIndex } from '../../../../../agent/http/consul/agent/user-events.ts'
 import type { UserEvent } from '../../../../../discovery/events/types.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { type Harness, harness } from '../../harness.ts'
 
 const fire = (h: Harness, path: string, payload = '') =>

@@ -1,10 +1,11 @@
 import { pino } from 'pino'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { parseWait } from '../../../../../agent/http/reads/read-options.ts'
 import { runIndexes } from '../../../../../discovery/catalog/run-indexes.ts'
 import { CatalogStore } from '../../../../../discovery/catalog/store.ts'
 import { check, FakeMembership, record, service } from '../../../../discovery/catalog/fixtures.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { harness } from '../../harness.ts'
 
 const SERVICES = 50

@@ -1,8 +1,9 @@
 import { pino } from 'pino'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { CatalogStore } from '../../../../../discovery/catalog/store.ts'
 import { check, FakeMembership, record, service } from '../../../../discovery/catalog/fixtures.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { harness } from '../../harness.ts'
 
 /** A server over the real catalog: `Node-B` runs `CaseSvc`, `node-c` runs `casesvc` and `other`. */

@@ -1,7 +1,8 @@
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { CATALOG_PREFIX, CLUSTER_KEYS, type Command, clusterKeyOf } from '../../../../../consensus/client.ts'
 import { fc } from '../../../../fast-check.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { harness } from '../../harness.ts'
 
 /** A key of each kind that the agents keep for the cluster. */

@@ -1,8 +1,9 @@
 import { pino } from 'pino'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { noLeader } from '../../../../../consensus/errors.ts'
 import { StateMachine } from '../../../../../consensus/state/state-machine.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { CONFIG, harness } from '../../harness.ts'
 
 function store(t: Test, limits: object) {

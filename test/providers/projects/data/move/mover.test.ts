@@ -1,8 +1,8 @@
 import { pino } from 'pino'
-import t from 'tap'
 import { Mover } from '../../../../../providers/projects/data/move/mover.ts'
 import { namesToBlock } from '../../../../../providers/projects/data/names/blocking.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 import { projectOf, shapeOf } from '../records.ts'
 
 const volumes = { lent: { external: true } }

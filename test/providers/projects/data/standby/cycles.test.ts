@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { Wire } from '../../../../../providers/projects/data/move/wire.ts'
 import { Cycles } from '../../../../../providers/projects/data/standby/cycles.ts'
 import { Standbys } from '../../../../../providers/projects/data/standby/standbys.ts'
@@ -9,6 +9,7 @@ import { FRAMES } from '../../../../../runtime/framed-socket.ts'
 import { memoryLog } from '../../../../discovery/health/fixtures.ts'
 import { safety } from '../../../../safety.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 
 const { signal } = new AbortController()
 const POOL = 'shop.main.x'

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { Wire } from '../../../../../providers/projects/data/move/wire.ts'
 import { prunableIn } from '../../../../../providers/projects/data/standby/pruning.ts'
 import { Standbys } from '../../../../../providers/projects/data/standby/standbys.ts'
@@ -11,6 +11,7 @@ import { FRAMES } from '../../../../../runtime/framed-socket.ts'
 import { memoryLog } from '../../../../discovery/health/fixtures.ts'
 import { safety } from '../../../../safety.ts'
 import { until } from '../../../../until.ts'
+import { t } from '../../../../world/tap.ts'
 
 const { signal } = new AbortController()
 const POOL = 'shop.main.x'
