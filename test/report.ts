@@ -17,13 +17,12 @@ export interface Report {
   readonly processorSeconds: number
 }
 
-/** What stands before the name of a file in the comment that tells where its tests begin. */
-export const BEGIN = 'file: '
-/** The same in a line that does not go through tap, which holds comments back and loses them if the process dies. */
-export const REACHED = '# reached: '
-
+/** Begins the line that names the next file. It does not go through tap, which holds comments back and loses them if the process dies. */
+export const BEGIN = '# file: '
 /** Begins the line that tells, after the tests of a file, how many seconds of processor time they took. */
-export const PROCESSOR = 'processor seconds: '
+export const PROCESSOR = '# processor seconds: '
+/** Only a root test that has ended prints how many tests there were. */
+const PLAN = /^1\.\.\d+/m
 
 /** These tests run in virtual time, so a busy machine explains no failure of theirs but a timeout. */
 const IS_SIMULATED = /^test\/(sim|swim-sim|linearizability|world\/scenes)\//
@@ -38,16 +37,15 @@ const LINE_CHARS_MAX = 400
  * @param code the exit code of the process; null if a signal ended it
  */
 export function readReports(files: readonly string[], tap: string, code: number | null): readonly Report[] {
-  const [, ...sections] = tap.split(new RegExp(`^# ${BEGIN}`, 'm'))
+  const [, ...sections] = tap.split(new RegExp(`^${BEGIN}`, 'm'))
   // A file that starts itself again, in a namespace of its own, has a second section, with its tests.
   const sectionsOf = (file: string) => sections.filter((section) => section.startsWith(`${file}\n`))
-  const last = Math.max(
-    0,
-    files.findLastIndex((file) => tap.includes(`${REACHED}${file}\n`)),
-  )
+  // An error may end the root test early. The files behind it are then loaded, but their tests do not run.
+  const endedAt = files.findIndex((file) => PLAN.test(sectionsOf(file).join('')))
+  const reachedAt = files.findLastIndex((file) => sectionsOf(file).length > 0)
+  const last = Math.max(0, endedAt >= 0 ? endedAt : reachedAt)
   const reports = files.slice(0, last + 1).map((file) => readReport(file, sectionsOf(file).join('')))
-  // Only a process that reached its end prints how many tests there were.
-  const hasEnded = sections.length > 0 && /^1\.\.\d+/m.test(tap)
+  const hasEnded = endedAt >= 0
   if (hasEnded && (code === 0 || reports.some(({ failed }) => failed > 0))) return reports
   const shared = last > 0 ? `, which ran the files from ${files[0]} on,` : ''
   const why = `its process${shared} ended before its tests, or with an error; the last it printed:`
@@ -90,7 +88,7 @@ function readReport(file: string, tap: string): Report {
     failures,
     violations: violations.slice(0, FAILURES_MAX),
     seconds: ms / 1000,
-    processorSeconds: Number(new RegExp(`^# ${PROCESSOR}(.*)`, 'm').exec(tap)?.[1] ?? 0),
+    processorSeconds: Number(new RegExp(`^${PROCESSOR}(.*)`, 'm').exec(tap)?.[1] ?? 0),
   }
 }
 

@@ -107,7 +107,8 @@ t.test('a failed assertion fails the run, and so does a process that dies', asyn
   const { status, output } = runTests(t, {
     'before.mjs': "t.test('x', async (t) => t.ok(true))",
     'dies.mjs': "process.kill(process.pid, 'SIGKILL')",
-    'test/dies-at-exit.mjs': "t.ok(true)\nprocess.on('exit', () => process.kill(process.pid, 'SIGKILL'))",
+    'test/dies-at-exit.mjs':
+      "t.jobs = 1\nt.ok(true)\nprocess.on('exit', () => process.kill(process.pid, 'SIGKILL'))",
     'wrong.mjs': "t.ok(true)\nt.equal(1, 2, 'one is two')",
   })
   t.match(output, /^ {2}test\/dies-at-exit\.mjs$/m)
@@ -123,6 +124,26 @@ t.test('the files behind one that cannot be loaded are run all the same', async 
   })
   t.match(output, /\n {2}b\.mjs\n.*not ok 1 - b has run\n/)
   t.match(output, /\n0 passed, 2 failed\n$/)
+})
+
+t.test('the files behind one that ends the root test are run all the same', async (t) => {
+  const { output } = runTests(t, {
+    'a.mjs': 't.pass(); t.end()',
+    'b.mjs': "t.test('x', async (t) => t.fail('ran'))",
+  })
+  t.match(output, /\n {2}b\.mjs\n.*\n.*not ok 1 - ran\n/)
+})
+
+t.test('an uncaught error fails the test that is running, and no other', async (t) => {
+  const { output } = runTests(t, {
+    'a.mjs': "t.test('x', () => setTimeout(() => { throw new Error('late') }))",
+    'b.mjs': "t.test('y', () => void Promise.reject(new Error('unheard')))",
+    'c.mjs': "t.test('z', async (t) => t.pass())",
+  })
+  t.match(
+    output,
+    /Subtest: x\n.*not ok 1 - late\n[\s\S]*Subtest: y\n.*not ok 1 - unheard\n[\s\S]*\n1 passed, 2 failed\n$/,
+  )
 })
 
 t.test('a file that sets up the root test has a process of its own', async (t) => {

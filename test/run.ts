@@ -14,7 +14,7 @@ import { globSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { isLong, isTrial } from './long.ts'
-import { type Report, readReports } from './report.ts'
+import { BEGIN, type Report, readReports } from './report.ts'
 import { withSkipsFailed } from './skips.ts'
 
 const USAGE = `npm test -- [--jobs N] [--timeout SECONDS] [--no-skips] [FILE, FOLDER or PATTERN ...]
@@ -174,7 +174,7 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     tap += text
     // The limit is that of one file, however many share the process.
-    if (text.includes('# file: ')) killed.refresh()
+    if (text.includes(BEGIN)) killed.refresh()
   })
   const code = await new Promise<number | null>((resolve, reject) => {
     child.once('error', reject)

@@ -6,7 +6,7 @@ import { flushCompileCache } from 'node:module'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import t, { type Test } from 'tap'
-import { BEGIN, PROCESSOR, REACHED } from './report.ts'
+import { BEGIN, PROCESSOR } from './report.ts'
 import './strict-patterns.ts'
 
 const root = process.cwd()
@@ -18,8 +18,7 @@ t.beforeEach((test) => test.after(() => removeFolder(test)))
 
 let usedSeconds = 0
 for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
-  process.stdout.write(`${REACHED}${file}\n`)
-  t.comment(`${BEGIN}${file}`)
+  process.stdout.write(`${BEGIN}${file}\n`)
   await import(pathToFileURL(resolve(root, file)).href)
   // A test may change the folder or the environment for a while. The next file would load under that, and skip what needs PATH.
   while (!t.idle) await once(t, 'idle')
@@ -27,7 +26,7 @@ for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
   flushCompileCache()
   const before = usedSeconds
   usedSeconds = processorSeconds()
-  t.comment(`${PROCESSOR}${(usedSeconds - before).toFixed(2)}`)
+  process.stdout.write(`${PROCESSOR}${(usedSeconds - before).toFixed(2)}\n`)
 }
 t.end()
 
