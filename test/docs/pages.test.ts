@@ -106,6 +106,7 @@ t.test('tables are whole: a row behind a blank line would be shown as text', (t)
 t.test('commands and their flags exist', async (t) => {
   const lines = PAGES.flatMap((path) => commandLines(page(path), 'constellation'))
   t.ok(lines.length > 20, 'the commands were read')
+  const helps = new Map<string, ReturnType<typeof inProcess>>()
   for (const line of new Set(lines)) {
     const words = line.split(' ').slice(1)
     const [command = '', next = ''] = words
@@ -119,7 +120,9 @@ t.test('commands and their flags exist', async (t) => {
     if (command === 'access' && ['token', 'policy', 'role', 'oidc', 'login'].includes(next))
       path.push(words[2] ?? '')
     if (command === 'traefik' && next === 'middlewares') path.push(...words.slice(1, 3))
-    const { code, out } = await inProcess('help', ...path, '--all')
+    const { code, out } = await helps.getOrInsertComputed(path.join(' '), () =>
+      inProcess('help', ...path, '--all'),
+    )
     t.equal(code, 0, line)
     t.match(out, `Usage: constellation ${path.join(' ')}`, line)
     for (const flag of words.filter((word) => word.startsWith('--'))) t.match(out, flag, line)

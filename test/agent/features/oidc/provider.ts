@@ -1,5 +1,5 @@
 /* The real `oidc-provider` on loopback, with switches that make it misbehave. */
-import { generateKeyPairSync, randomUUID, sign } from 'node:crypto'
+import { generateKeyPairSync, type KeyPairKeyObjectResult, randomUUID, sign } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
@@ -62,8 +62,9 @@ export class TestProvider {
   readonly requests: string[] = []
   /** For PUT /api/v1/access/oidc, together with `groups` or `emails`. */
   readonly settings: { issuer: string; clientId: string; clientSecret: string; url: string; ca?: string }
-  #key = newKey()
-  #oldKey = newKey()
+  #keysUsed = 0
+  #key = nthKey(this.#keysUsed++)
+  #oldKey = nthKey(this.#keysUsed++)
   #provider: Provider
 
   constructor(place: { issuer: string; url: string; ca?: string }) {
@@ -74,7 +75,7 @@ export class TestProvider {
   /** Restarts the provider with a new signing key, and withdraws the old one. */
   rotateKey(): void {
     this.#oldKey = this.#key
-    this.#key = newKey()
+    this.#key = nthKey(this.#keysUsed++)
     this.#provider = this.#build()
   }
 
@@ -191,8 +192,12 @@ export async function signIn(agent: string, provider: Pick<TestProvider, 'author
   return post('finish', { ticket, query: new URL(await provider.authorize(url)).search })
 }
 
-function newKey() {
-  return { kid: randomUUID(), ...generateKeyPairSync('rsa', { modulusLength: 2048 }) }
+const KEYS: KeyPairKeyObjectResult[] = []
+
+/** All providers use the same keys in turn, because generating one takes longer than most tests. */
+function nthKey(index: number) {
+  KEYS[index] ??= generateKeyPairSync('rsa', { modulusLength: 2048 })
+  return { kid: randomUUID(), ...KEYS[index] }
 }
 
 /** Each new provider warns that it keeps its state in memory, which would fill the output of the tests. */
