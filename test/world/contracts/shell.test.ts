@@ -1,9 +1,11 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import t from 'tap'
+import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { unavailable } from '../../real/docker/own-namespace.ts'
 import { currentProcess } from '../kernel/process.ts'
 import { installHelperTools } from '../programs/helpers/install.ts'
+import { DUMP } from '../programs/shell/fragments.ts'
 import { sameInBoth } from './contract.ts'
 
 const LANGUAGE = [
@@ -51,6 +53,18 @@ t.test('words, lists, pipes and redirections, and the tools for files', async (t
     seen.flatMap(([, , code]) => code ?? []),
     [1, 4, 5],
     'only these scripts fail',
+  )
+})
+
+t.test('the wrapper of a dump passes its input on, and prints its marker only after a success', async (t) => {
+  const dumps = ['cat', 'echo part; exit 3', 'ls none; echo on']
+  const seen = await playInBoth(
+    t,
+    dumps.map((dump) => `echo input | sh -c ${shellQuote(DUMP.code)} sh '${dump}' MARKER`),
+  )
+  t.same(
+    seen.map(([, printed]) => printed),
+    ['input\nMARKER', 'part\n', 'on\nMARKER'],
   )
 })
 

@@ -48,7 +48,7 @@ wait $pid || exit`,
 ]
 
 /** That of `providers/projects/runner/dumps/run-script.ts`. The interpreter has no `pipefail`. */
-const DUMP: Fragment = {
+export const DUMP: Fragment = {
   code: `for shell in 'sh -o pipefail' 'bash -o pipefail' sh; do $shell -c : 2>/dev/null && break; done
 $shell -c "$1" && printf %s "$2"`,
   async run({ process, args: [script = '', marker] }) {

@@ -87,6 +87,10 @@ t.test('the standby stays if the deploy that turns it off fails', async (t) => {
   await withArmedLedger(async (ledger) => {
     const broken = ledgerFile(2, { environment: { CRASH_MS: 100 } })
     t.match(await ledger.tryDeploy(broken, '--no-standby'), { code: 1 })
+    const key = { 'x-constellation': { deploy: { standby: false } } }
+    const { err } = await ledger.tryDeploy({ ...broken, ...key })
+    t.match(err, /Version 3 failed/)
+    t.notMatch(err, /does not undo/, 'the result does not call the standby gone')
     await sleep(15_000)
     t.has((await ledger.detail()).standby ?? {}, { state: 'armed', epoch: 1 }, 'the pools stay')
     t.strictSame(await ledger.takeLost(), [], NOTHING_LOST)
