@@ -19,7 +19,6 @@ export interface InspectionParts {
   readonly networks?: Readonly<Record<string, string>>
   readonly policy?: string
   readonly startedAt?: string
-  readonly stopSignal?: string | number
   readonly stopTimeout?: number
   readonly restartCount?: number
 }
@@ -51,7 +50,6 @@ export function inspection(parts: InspectionParts = {}): Record<string, unknown>
         : { Health: { Status: health, FailingStreak: 0, Log: [{ Output: parts.healthOutput ?? '' }] } }),
     },
     Config: {
-      StopSignal: parts.stopSignal,
       StopTimeout: parts.stopTimeout,
       Env: parts.env ?? ['PASSWORD=hunter2'],
       Labels: parts.labels ?? { 'constellation.enable': 'true' },

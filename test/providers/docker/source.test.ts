@@ -206,12 +206,12 @@ t.test(
   async (t) => {
     const { host, run, local } = await following()
     await run('web', COPY)
-    await host.end('web')
+    await host.end('web', 143)
     // Compose creates the new one before it removes the old one, so the new one is due first.
     const { id } = await host.run('next', COPY)
-    const { name } = Object.assign(host.docker.container(id), { name: 'web' })
+    host.docker.container(id).name = 'web'
     await sleep(200)
-    await host.docker.ask(`DELETE /containers/${name}`)
+    await host.docker.ask('DELETE /containers/web')
     await sleep(QUIET_MS)
     t.same(
       [...local.services.values()].map(({ id, source }) => `${id} ${source?.id}`),

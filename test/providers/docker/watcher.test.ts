@@ -84,12 +84,14 @@ t.test('a container that is never quiet is looked at all the same', async (t) =>
 })
 
 t.test('what decides whether a container gets traffic is looked at without delay', async (t) => {
-  const { local, seen, tell } = await watching((local) => local.run('a', CHECKED))
+  const { local, state, seen, tell } = await watching((local) => local.run('a', CHECKED))
   local.check.code = 1
   await local.next('health_status: unhealthy')
   t.equal(seen('a').health.status, 'unhealthy')
-  local.docker.onEvent(({ Action }) => Action === 'die' && setTimeout(() => tell('a', 'stop'), 1))
+  state.losesEvents = true
   await local.end('a', 137)
+  for (const action of ['die', 'stop']) tell('a', action)
+  await sleep(10)
   t.equal(seen('a').state, 'exited')
 })
 

@@ -1,5 +1,6 @@
 import { connect as connectTcp, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
+import real from 'tap'
 import { until } from '../../../until.ts'
 import { t } from '../../../world/tap.ts'
 import { bytes, makeNode, metric, type TestScope, text } from '../cluster.ts'
@@ -134,7 +135,8 @@ async function traffic(t: TestScope, from: Node, to: Node) {
   return { stop }
 }
 
-t.test('while connections come and are given up, nothing is lost, doubled or overtaken', async (t) => {
+// It sends as fast as it can, which has no limit where code takes no time.
+real.test('while connections come and are given up, nothing is lost, doubled or overtaken', async (t) => {
   const nodes = await pair(t)
   const [a, b] = nodes
   await a.mesh.dial(b.mesh.advertise)
