@@ -67,6 +67,8 @@ export async function analyseWithDomains(
     remarks,
     inForce,
   )
+  // Domains that come back, as after a removal of the project, get their closed ports back together with their middlewares.
+  const unpublish = asked.unpublish ?? (declared || before ? undefined : guards.unpublish)
   const unrouted = (): RoutedAnalysis => ({ analysis: withRemarks(plain, remarks), domains: {} })
   if (wishes.length === 0) noteRepublished(before, plain.shape, remarks)
   else if (isolationOf(old) !== undefined)
@@ -83,7 +85,7 @@ export async function analyseWithDomains(
   // Labels cannot unpublish a port, and a domain that they replaced unasked would lose its HTTPS.
   const unlabelled = wishes.filter(
     (wish) =>
-      asked.unpublish ||
+      unpublish ||
       middlewaresOf({ middlewares }, wish.name).length > 0 ||
       before?.domains.some((each) => each.name === wish.name) ||
       !leaveToLabels(wish, services, remarks),
@@ -102,16 +104,16 @@ export async function analyseWithDomains(
   })
   if (domains.length === 0 || domains.length < unlabelled.length) return unrouted()
 
-  const routingWith = (unpublish: boolean | undefined): Routing => ({
+  const routingWith = (choice: boolean | undefined): Routing => ({
     domains,
     ...(middlewares.length > 0 && { middlewares }),
-    ...(unpublish !== undefined && { unpublish }),
+    ...(choice !== undefined && { unpublish: choice }),
     unpublished: [
-      ...portsToUnpublish(domains, services, unpublish),
-      ...(unpublish ? takenBehindProxy(name, domains, services, context.store.projects.values) : []),
+      ...portsToUnpublish(domains, services, choice),
+      ...(choice ? takenBehindProxy(name, domains, services, context.store.projects.values) : []),
     ],
   })
-  const routing = routingWith(asked.unpublish ?? (declared ? undefined : before?.unpublish))
+  const routing = routingWith(unpublish ?? (declared ? undefined : before?.unpublish))
   const analysis = await read(routing)
   const routed = lastingServices(routedFiles(loaded, routing), plain.shape)
   const hasTunnels = context.reachesUnpublished()

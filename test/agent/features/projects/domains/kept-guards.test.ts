@@ -102,6 +102,23 @@ t.test('a port without a login stays closed, unless it is the only way in', asyn
   }
 })
 
+t.test('a domain that comes back keeps its port closed, until a deploy says otherwise', async (t) => {
+  const ways: Record<string, (site: Site) => Promise<unknown>> = {
+    'a removal': (site) => site.root('DELETE /api/v1/projects/shop').then(() => site.settle()),
+    'a rollback': (site) => site.rollback(),
+  }
+  for (const [name, loseDomain] of Object.entries(ways))
+    for (const middlewares of [[], ['login']])
+      for (const unpublish of [undefined, false]) {
+        const site = await guardedSite(t)
+        await site.deploy(PUBLISHED)
+        await site.deploy(PUBLISHED, { domains: { ...LOCKED.domains, middlewares } })
+        await loseDomain(site)
+        await site.deploy(PUBLISHED, { domains: { ...DOMAIN.domains, unpublish } })
+        t.equal(portsOf(site), unpublish === false ? 1 : 0, `${name}, [${middlewares}], ${unpublish}`)
+      }
+})
+
 t.test('a wider router does not get the path of a guard that is gone', async (t) => {
   const site = await guardedSite(t)
   const urls = ['a.test/', 'a.test/admin', 'web.n1.example.com/', 'web.n1.example.com/admin']
