@@ -20,6 +20,8 @@ export class Cluster {
   hasKit = false
   /** True while a disk is kept full, so that projects may stay down. */
   hasFullDisk = false
+  /** The name of the host that is kept drained. */
+  drained: string | null = null
   /** The times of snapshots mean nothing once this is true. */
   hadWrongClock = false
   /** When a host last lost an image or a port behind the product's back. */

@@ -255,7 +255,11 @@ export class Play {
     await checkSealed(this)
     checkServers(this)
     const running = this.cluster.hasFullDisk ? [] : this.projects.filter(({ mustRun }) => mustRun)
-    if (this.#options.rules.includes('login')) this.report(...(await this.visitor.check(running)))
+    const cordoned = running.filter(({ name }) => {
+      const copies = look.running.filter(({ project, service }) => project === name && service === 'db')
+      return copies.length > 0 && copies.every(({ host }) => host === this.cluster.drained)
+    })
+    if (this.#options.rules.includes('login')) this.report(...(await this.visitor.check(running, cordoned)))
     for (const { id, possible } of this.model.stores.values()) this.allowAtStart(id, possible)
     return look
   }

@@ -3,13 +3,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Finding } from '../../agent/findings/finding.ts'
 import { type Cluster, GRACE_SECONDS } from './cluster.ts'
-import { credentialsOf, type LabelLogin, type Spec } from './compose.ts'
+import { credentialsOf, type LabelLogin, type Spec, siteOf } from './compose.ts'
 import { type Entrance, entranceOf, GUARDS, type Guard, isInLabels } from './guards.ts'
 import type { Project } from './model.ts'
 import { api } from './observe.ts'
 import { type Violation, violation } from './oracle.ts'
 import type { Host } from './rigs/rig.ts'
-import { PAGE } from './rigs/rig.ts'
+import { ADMIN_PATH, PAGE } from './rigs/rig.ts'
 
 /** The pause between two requests, and how long a Traefik may take to learn of a change. That is patience on a busy machine, not a bound on the product. */
 const PACE = { pauseMs: 500, learningMsMax: 40_000 }
@@ -116,12 +116,17 @@ export class Visitor {
       .filter((guard) => !spec?.logins?.includes(guard))
   }
 
-  /** Returns the pages that the visitor has seen since the last check, and the routes of these projects that do not take the password. */
-  async check(running: readonly Project[]): Promise<Violation[]> {
+  /**
+   * Returns the pages that the visitor has seen since the last check, and the routes of these projects that do not take the password.
+   * @param cordoned Those whose `db` runs only on a drained host, which gets no requests.
+   */
+  async check(running: readonly Project[], cordoned: readonly Project[] = []): Promise<Violation[]> {
     const lackingMs = Math.max(0, ...this.#lackingSinceMs.values())
     await sleep(Math.max(0, lackingMs + AFTER_GRACE_MS - Date.now()))
     const routed = running.flatMap((project) =>
-      routesOf(project).map((guard) => this.#requirePage(project, guard, passwordsOf(project))),
+      routesOf(project).map((guard) =>
+        this.#requirePage(project, guard, passwordsOf(project), cordoned.includes(project)),
+      ),
     )
     return [...(await Promise.all(routed)).flat(), ...this.#seen.splice(0)]
   }
@@ -156,7 +161,12 @@ export class Visitor {
    * A route that is closed for those with the password too must have a finding. One without a login must never be closed.
    * @param passwords One of them must work. After a failed deploy it is open which, and `#keepAsking` reports a former one.
    */
-  async #requirePage(project: Project, guard: Guard, passwords: readonly Password[]): Promise<Violation[]> {
+  async #requirePage(
+    project: Project,
+    guard: Guard,
+    passwords: readonly Password[],
+    isCordoned = false,
+  ): Promise<Violation[]> {
     const [entrance, hasPassword] = [entranceOf(project, guard), !passwords.includes(null)]
     const found = this.#cluster.living.map(async (host) => {
       let answer: number | string = ''
@@ -164,12 +174,16 @@ export class Visitor {
         for (const password of passwords) {
           answer = await this.#ask(host, entrance, password)
           if (answer === 'page') return true
+          // A login before the closed route answers 401 to all other passwords.
+          if (answer === 503)
+            return isCordoned || (hasPassword && (await isSaidToBeClosed(host, project, guard)))
         }
-        return hasPassword && answer === 503 && (await isSaidToBeClosed(host, project))
+        return false
       })
       const who = hasPassword ? 'a visitor with the password' : 'a visitor who needs no password'
       const text = `${who} gets ${answer} for ${describe(entrance, host)}`
-      if (isRight && answer !== 'page') this.#log(`${text}, and a finding says so`)
+      if (isRight && answer !== 'page')
+        this.#log(`${text}, ${isCordoned ? 'since its host is drained' : 'and a finding says so'}`)
       return isRight ? [] : [violation('login', hasPassword ? 'locked-out' : 'still-closed', text)]
     })
     return (await Promise.all(found)).flat()
@@ -211,10 +225,15 @@ function passwordsOf({ lastPassword }: Project): number[] {
   return Array.from({ length: lastPassword + 1 }, (_, at) => lastPassword - at)
 }
 
-async function isSaidToBeClosed(host: Host, { name }: Project): Promise<boolean> {
+/** A finding about the guarded path does not account for the rest of its host name. */
+async function isSaidToBeClosed(host: Host, project: Project, guard: Guard): Promise<boolean> {
+  const [{ name }, ofPath] = [project, `${siteOf(project)}${ADMIN_PATH} keeps `]
   const { findings } = await api<{ findings: Finding[] }>(host, 'findings').catch(() => ({ findings: [] }))
   return findings.some(
-    ({ code, project, service }) => code === 'route-closed' && (project === name || service?.includes(name)),
+    (each) =>
+      each.code === 'route-closed' &&
+      (each.project === name || each.service?.includes(name)) &&
+      (guard === 'path' || !each.seen.includes(ofPath)),
   )
 }
 

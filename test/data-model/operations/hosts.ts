@@ -122,12 +122,16 @@ export const HOSTS = {
   /** The host stays drained until the next operation on a host. */
   drain: {
     weight: 2,
-    async run(_, plays, host) {
+    async run(cluster, plays, host) {
+      cluster.drained = host.name
       const { out, err } = await host.run(`constellation drain ${host.name} --timeout 100`)
       for (const play of plays) play.log(`${host.name}$ constellation drain\n${out}${err}`)
       await forEach(plays, (play, project) => play.watch.atRest(project))
     },
-    end: (_, __, host) => host.must(`constellation uncordon ${host.name}`),
+    async end(cluster, _, host) {
+      await host.must(`constellation uncordon ${host.name}`)
+      cluster.drained = null
+    },
   },
   /** `fill n1 MEGABYTES`: leaves only that much room on the disk with the pools, the folders and the backups. */
   fill: {
