@@ -7,10 +7,7 @@ import { visible } from '../../../../runtime/visible-text.ts'
 import { lasting } from '../../../../runtime/words.ts'
 import { paragraphs, renderTable, section } from '../../../cli/table.ts'
 import type { DataAccount } from './answers.ts'
-import { trashTable } from './trash-lines.ts'
-
-/** Begins a line below a row of a `section`. */
-const BELOW = ' '.repeat(12)
+import { BELOW, trashTable } from './trash-lines.ts'
 
 /** Describes the account of a project for people. */
 export function accountLines(account: DataAccount): readonly string[] {

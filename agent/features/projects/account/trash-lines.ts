@@ -1,10 +1,14 @@
 /* What prompts, results and listings say about the trash. */
 
 import { type AccountEntry, accountPlaceText } from '../../../../providers/projects/data/account/account.ts'
+import { contentsLines } from '../../../../providers/projects/data/account/summary.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting, listed } from '../../../../runtime/words.ts'
 import { renderTable, section } from '../../../cli/table.ts'
 import type { DataAccount, RecoveredEntry } from './answers.ts'
+
+/** Begins a line below a row of a `section`. */
+export const BELOW = ' '.repeat(12)
 
 /** Returns the entries of an account that are in the trash. */
 export function trashOf({ places }: Pick<DataAccount, 'places'>): readonly AccountEntry[] {
@@ -44,9 +48,9 @@ export function trashedLines(before: Pick<DataAccount, 'places'>, after: DataAcc
   ]
 }
 
-/** Lists entries of the trash under a label. */
+/** Lists entries of the trash under a label, and what each pool holds. */
 export function trashSection(label: string, entries: readonly AccountEntry[]): readonly string[] {
-  return section(
+  const lines = section(
     label,
     entries.map((each) => [
       each.id,
@@ -55,6 +59,7 @@ export function trashSection(label: string, entries: readonly AccountEntry[]): r
       ...(each.bytes === null ? [] : [sizeText(each.bytes)]),
     ]),
   )
+  return entries.flatMap((each, at) => [lines[at] ?? '', ...contentsLines(each).map((line) => BELOW + line)])
 }
 
 /** Describes the trash in the listing of a project; empty if it has nothing. */

@@ -1,6 +1,7 @@
 import type { PooledProject } from '../../model/pooled.ts'
 import type { MoveAttempt, MoveProgress } from '../move/steps.ts'
-import { placesIn, readIndex } from './layout.ts'
+import { placesIn } from './layout.ts'
+import { readIndex } from './pool-index.ts'
 import type { PoolKeeper } from './pool-keeper.ts'
 
 /** One attempt of the target at a step of a move. */

@@ -15,7 +15,8 @@ import { poolOutcome, requireMovablePlaces } from '../immovable.ts'
 import { demandRest } from '../move/parts.ts'
 import { originsOf } from '../origins.ts'
 import type { WriterReplacement } from '../runner-data.ts'
-import { historyIn, pathInPool, readIndex, writeIndex } from './layout.ts'
+import { historyIn, pathInPool } from './layout.ts'
+import { readIndex, writeIndex } from './pool-index.ts'
 import type { ProjectPool } from './project-pool.ts'
 
 /** An item that the running version has outside the pool, and the next one inside. */

@@ -27,7 +27,8 @@ import {
 } from '../places.ts'
 import { demandMounted } from '../presence.ts'
 import { offering, type PoolMoveAttempt, progressOf } from './attempt.ts'
-import { pathInPool, readIndex, requireMovablePool, writeIndex } from './layout.ts'
+import { pathInPool, requireMovablePool } from './layout.ts'
+import { readIndex, writeIndex } from './pool-index.ts'
 import type { ProjectPool } from './project-pool.ts'
 
 /* Copies a project's data into its pool or out of it: first while the project runs, and then what has changed once it has stopped. */

@@ -4,7 +4,8 @@ import { holds } from '../places.ts'
 import type { FoundPool, HostSurvey } from '../survey.ts'
 import { namedVolumesIn } from './given-names.ts'
 import { unchangedGivenBack } from './giving-back.ts'
-import { placesIn, readIndex } from './layout.ts'
+import { placesIn } from './layout.ts'
+import { readIndex } from './pool-index.ts'
 import { type PoolHost, ProjectPool } from './project-pool.ts'
 
 /** Returns the pools of a project on this host, whether or not a record names them. @throws PoolError, DockerError */

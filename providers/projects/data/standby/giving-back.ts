@@ -19,7 +19,7 @@ import { planSwaps } from '../names/planning.ts'
 import { finishRenamings, hasBegun, rename } from '../names/renaming.ts'
 import { adoptedFolders, userNameOf } from '../names/user-names.ts'
 import { type DataLocations, groupsOf, holds, shortHash } from '../places.ts'
-import { readIndex } from './layout.ts'
+import { readIndex } from './pool-index.ts'
 import type { ProjectPool } from './project-pool.ts'
 
 /** A deploy waits for this. */

@@ -15,40 +15,14 @@ import { type DataLocations, placeText, usualPlace, volumeLabels } from '../plac
 import { demandCurrent, demandMounted, noData } from '../presence.ts'
 import { POOL_LABEL } from '../storage.ts'
 import { noteGivenNames, withForgottenNames } from './given-names.ts'
+import { type PoolIndex, readIndex, writeIndex } from './pool-index.ts'
 import type { ProjectPool } from './project-pool.ts'
-
-/** The path of each data item within a subvolume, by its key. The index is a file of the subvolume, so each snapshot has its own. */
-export type PoolIndex = Readonly<Record<string, string>>
-
-const INDEX_FILE = 'items.json'
 
 /** Returns the path of a new item within a subvolume. Folders keep their tree, so that a bind within another has the same files. */
 export function pathInPool(key: string): string {
   const place = usualPlace('', { key }, 'folders')
   if ('volume' in place) return posix.join('volumes', place.volume.slice(1))
   return splitKey(key).kind === 'path' ? posix.join('paths', place.path) : place.path
-}
-
-/** @param subvolume such as `live` or `snapshots/NAME` */
-export async function readIndex(
-  pool: ProjectPool,
-  subvolume: string,
-  signal: AbortSignal,
-): Promise<PoolIndex> {
-  return JSON.parse((await pool.files.readText(posix.join(subvolume, INDEX_FILE), signal)) ?? '{}')
-}
-
-export function writeIndex(
-  pool: ProjectPool,
-  subvolume: string,
-  index: PoolIndex,
-  signal: AbortSignal,
-): Promise<void> {
-  return pool.files.writeText(
-    posix.join(subvolume, INDEX_FILE),
-    `${JSON.stringify(index, null, 2)}\n`,
-    signal,
-  )
 }
 
 /** Returns what containers mount for each item. A volume stays a volume, because only that is filled from the image. */

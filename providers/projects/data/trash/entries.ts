@@ -26,7 +26,7 @@ export interface TrashEntry extends TrashNote {
   /** When it was deleted, for people. ISO 8601. */
   readonly at: string
   readonly from: AccountPlace
-  /** The keys of the data items that it holds. */
+  /** The keys of the data items that it holds. Those of a pool or a snapshot follow the word `pool`. */
   readonly keys: readonly string[]
   /** It had the current data when the project was removed. */
   readonly wasLive: boolean

@@ -26,6 +26,7 @@ export async function accountEntriesOf(
     described.push({
       ...{ id, node: host.node, group, key: keys[0] ?? '', place: { path }, state: 'trash', bytes, at },
       ...{ usedBy: [], keptBecause: null, sparedBecause: 'it is in the trash already' },
+      ...('pool' in from && { inside: keys.slice(1).map((key) => ({ key, name: null })) }),
       trashed: { from, wasLive, expiresAt },
     })
   }

@@ -6,7 +6,9 @@
 import { posix } from 'node:path'
 import type { Pool, Pools } from '../../../pools/pool.ts'
 import { trashedPoolFolder } from '../../../pools/protocol.ts'
+import type { PoolSnapshot } from '../../model/snapshots.ts'
 import type { DataHost } from '../data-host.ts'
+import { readIndex } from '../standby/pool-index.ts'
 import { beginEntry, requireTrash, type TrashEntry } from './entries.ts'
 
 /** What the trash needs of a `ProjectPool`. */
@@ -15,6 +17,8 @@ interface TrashablePool {
   readonly record: string
   readonly host: DataHost & { readonly pools: Pools }
   readonly files: Pool
+  readonly live: readonly number[]
+  readonly snapshots: readonly PoolSnapshot[]
   readonly trashed: readonly string[]
   find(snapshot: string): object | undefined
   renameSnapshot(name: string, to: string, signal: AbortSignal): Promise<void>
@@ -36,14 +40,20 @@ export async function trashSnapshot(
 ): Promise<void> {
   if (pool.find(snapshot) === undefined) return
   const pathOf = (id: string): string => posix.join(pool.files.path, 'snapshots', `0-trash.${id}.${snapshot}`)
-  const { path } = await noteOf(pool, { from: { pool: pool.name, snapshot }, wasLive: false }, pathOf, signal)
+  const keys = await keysIn(pool, [`snapshots/${snapshot}`], signal)
+  const from = { pool: pool.name, snapshot }
+  const { path } = await noteOf(pool, { from, keys, wasLive: false }, pathOf, signal)
   await pool.renameSnapshot(snapshot, posix.basename(path), signal)
 }
 
 /** Renames a pool that nothing uses into the trash. Its snapshots that are in the trash become a part of it again. */
 export async function trashPool(pool: TrashablePool, wasLive: boolean, signal: AbortSignal): Promise<void> {
   const pathOf = (id: string): string => posix.resolve(pool.files.path, '../..', trashedPoolFolder(id))
-  const { id } = await noteOf(pool, { from: { pool: pool.name }, wasLive }, pathOf, signal)
+  // An index only grows within an epoch, so its last snapshot has all its keys.
+  const lastOfEach = new Map(pool.snapshots.map(({ epoch, name }) => [epoch, name])).values()
+  const snapshots = [...lastOfEach, ...pool.trashed].map((name) => `snapshots/${name}`)
+  const keys = await keysIn(pool, [...pool.live.map((epoch) => `live-${epoch}`), ...snapshots], signal)
+  const { id } = await noteOf(pool, { from: { pool: pool.name }, keys, wasLive }, pathOf, signal)
   for (const name of pool.trashed) {
     const former = TRASHED_SNAPSHOT.exec(name)?.[1] ?? ''
     if (pool.find(former) === undefined) await pool.renameSnapshot(name, former, signal)
@@ -51,14 +61,26 @@ export async function trashPool(pool: TrashablePool, wasLive: boolean, signal: A
   await pool.host.pools.moveToTrash(pool.name, id, signal)
 }
 
+/** Returns the keys for the note of these subvolumes. A damaged index must not keep its pool out of the trash. */
+async function keysIn(
+  pool: TrashablePool,
+  subvolumes: readonly string[],
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const keys = ['pool']
+  for (const subvolume of subvolumes)
+    keys.push(...Object.keys(await readIndex(pool, subvolume, signal).catch(() => ({}))))
+  return [...new Set(keys)]
+}
+
 async function noteOf(
   { host, record }: TrashablePool,
-  fields: Pick<TrashEntry, 'from' | 'wasLive'>,
+  fields: Pick<TrashEntry, 'from' | 'keys' | 'wasLive'>,
   pathOf: (id: string) => string,
   signal: AbortSignal,
 ): Promise<TrashEntry> {
   const trash = await requireTrash(host, signal)
-  const begun = await beginEntry(trash, { group: record, keys: ['pool'], ...fields })
+  const begun = await beginEntry(trash, { group: record, ...fields })
   const entry = { ...begun, path: pathOf(begun.id) }
   await trash.helper().run('noteInTrash', [host.dataDir(), entry], signal)
   return entry

@@ -4,7 +4,7 @@ import { manifestReader } from '../../../../../providers/projects/backups/manife
 import { DataMarks } from '../../../../../providers/projects/data/mark-files.ts'
 import { RESTORE_MARKS } from '../../../../../providers/projects/data/marks.ts'
 import { namedVolumesIn } from '../../../../../providers/projects/data/standby/given-names.ts'
-import { readIndex } from '../../../../../providers/projects/data/standby/layout.ts'
+import { readIndex } from '../../../../../providers/projects/data/standby/pool-index.ts'
 import { EMPTY_TAR, tarOf } from '../../../../../providers/projects/data/tar.ts'
 import { backupsIn } from '../../../../../providers/projects/model/backups/tags.ts'
 import { snapshotName, snapshotsIn } from '../../../../../providers/projects/model/snapshots.ts'
