@@ -126,7 +126,9 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
         context,
         partOf ?? name,
       )
-      const routes = await context.visit(partOf ?? name, clientSignal(reply))
+      const { withCordonNamed } = await import('../serving/cordoned.ts')
+      const visits = await context.visit(partOf ?? name, clientSignal(reply))
+      const routes = withCordonNamed(visits, partOf ?? name, context.clusterOf())
       const unserved = routes.length === 0 ? await context.whyUnserved(partOf ?? name) : undefined
       return { routes, healthyWithinMs, ...(addressFault && { addressFault }), ...(unserved && { unserved }) }
     }),

@@ -19,7 +19,7 @@ export const RouteAnswers = Type.Object({
       isDirect: Type.Optional(
         flag('A middleware has answered, so the fault or the error is what the servers say without Traefik'),
       ),
-      closed: Type.Optional(text('Why a middleware, such as its login, lets nobody in')),
+      closed: Type.Optional(text('Why the route lets nobody in, such as a broken login or a cordoned host')),
     }),
     { description: 'Empty if no host has a Traefik on port 80 or 443' },
   ),
