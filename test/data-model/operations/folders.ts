@@ -1,6 +1,6 @@
 /* A user who moves, copies and links the folder of a project, or the folders within it. */
 
-import { existsSync, lstatSync } from 'node:fs'
+import { existsSync, lstatSync, readlinkSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { folderOf, type Mount } from '../compose.ts'
 import { dirOf, foldersOf, homeOf, isSettled, pathOn, writeByHand } from '../meddling.ts'
@@ -186,7 +186,12 @@ async function tryCopy(play: Play, project: Project): Promise<void> {
   }
   for (const { store, dir } of (await containersOn(desk, [name])).flatMap(mountedIn)) {
     const marker = writeByHand(play, dir)
-    if (existsSync(`${await dirOf(play, project, store)}/${marker}`))
+    // The copy runs another image. Through a link of the user's own it then shares the data, as a second program may.
+    const path = onHost(desk, `${folderOf(project)}/${store}`)
+    const isUsersLink =
+      lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() && readlinkSync(path).includes('-linked-')
+    if (isUsersLink && result.text.includes('and both share them')) rmSync(`${dir}/${marker}`)
+    else if (existsSync(`${await dirOf(play, project, store)}/${marker}`))
       play.report(violation('2', 'copy-writes', `the copy ${name} writes into ${store} of ${project.name}`))
   }
   await play.command(trial, `projects remove ${name} --volumes --yes`)

@@ -32,7 +32,7 @@ export function judgeShared(facts: FolderFacts, name: Name): Partial<FolderVerdi
     const record = records.find((each) => each.name === project)
     const folder =
       disk.sightings[record?.folders?.[node] ?? disk.claims[project]?.identity?.folder?.path ?? '']
-    if (record !== undefined && isTwin(facts.shape, key, record)) return true
+    if (record !== undefined && isTwin(facts, key, record)) return true
     // The file itself names such a place, as with `./blog/data`, so Compose would share it too.
     const isNamed =
       detour === undefined ||
@@ -72,14 +72,14 @@ export function judgeShared(facts: FolderFacts, name: Name): Partial<FolderVerdi
 
 /** A copied Compose file also repeats the `name` of a volume. */
 export function judgeVolumes(facts: FolderFacts): readonly Partial<FolderVerdict>[] {
-  const { found, records, node, shape, disk, name } = facts
+  const { found, records, node, disk, name } = facts
   return Object.entries(facts.isAccepted ? {} : (found ?? {})).flatMap(([key, place]) => {
     const has = (places: DataLocations): boolean =>
       'volume' in place && Object.values(places).some((each) => holds(each, place))
     if (has(disk.claims[name]?.used?.places ?? {})) return []
     const original = records.find(
       (each) =>
-        !isOwn(facts, each.name) && has(recordedPlaces(records, each.name, node)) && isTwin(shape, key, each),
+        !isOwn(facts, each.name) && has(recordedPlaces(records, each.name, node)) && isTwin(facts, key, each),
     )
     return original ? refuseCopy(facts, key, original.name, null) : []
   })
@@ -118,18 +118,24 @@ function sharingNotes(
 }
 
 /** Tells whether another project has the same service with the same program, and that both would write to an item at the same path. */
-function isTwin(shape: ProjectShape, key: string, other: Project): boolean {
-  const programOf = (image: string): string => image.replace(/@.*/, '').replace(/:[^:/]*$/, '')
-  const writersOf = ({ services }: ProjectShape): readonly string[] =>
+function isTwin(facts: FolderFacts, key: string, other: Project): boolean {
+  // An image that is built and has no `image:` is named after its project, and so has another name in each copy.
+  const programOf = (image: string, ownName: string): string | null => {
+    const program = image.replace(/@.*/, '').replace(/:[^:/]*$/, '')
+    return program === ownName.toLowerCase() ? null : program
+  }
+  const writersOf = (project: string, { services }: ProjectShape): readonly string[] =>
     services.flatMap(({ name, image, mounts = [], onlyReads = [] }) =>
       mounts.flatMap((mount) =>
         mount.key === key && !onlyReads.includes(key)
-          ? JSON.stringify([name, programOf(image), mount.target])
+          ? JSON.stringify([name, programOf(image, `${project}-${name}`), mount.target])
           : [],
       ),
     )
-  const theirs = isRemoved(other) ? [] : liveVersions(other).flatMap((version) => writersOf(version.shape))
-  return writersOf(shape).some((each) => theirs.includes(each))
+  const theirs = isRemoved(other)
+    ? []
+    : liveVersions(other).flatMap((version) => writersOf(projectOf(other), version.shape))
+  return writersOf(facts.name, facts.shape).some((each) => theirs.includes(each))
 }
 
 /** Tells whether the folder of the deploy lies within that of another project, and is not the same. */

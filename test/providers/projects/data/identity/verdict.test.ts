@@ -89,6 +89,16 @@ t.test('an absolute path or a named volume is refused only to the same service',
   }
 })
 
+t.test('an image that is built and named after its project counts as the same', { skip }, async (t) => {
+  const disk = new DiskHost(t)
+  disk.sh('mkdir blog trial media; touch media/film')
+  const found = { [`path:${disk.at('media')}`]: { path: disk.at('media') } }
+  const built = (image: string) => shapeOf({ app: { image, volumes: [`${disk.at('media')}:/m`] } })
+  await disk.started('blog', await built('blog-app'), found)
+  t.match(await disk.judge('trial', await built('trial-app'), 'trial', { found }), COPY)
+  t.match(await disk.judge('trial', await built('player-app'), 'trial', { found }), QUIET)
+})
+
 t.test('a file that names the folder of another project shares it', { skip }, async (t) => {
   for (const kind of ['link', 'adopted'] as const) {
     const { disk } = await blogOn(t, kind)
