@@ -1,6 +1,7 @@
 /* Data under the names of the Compose file that the product has not put there. */
 
 import { lstatSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { folderOf, type Mount, type Name, nameOf } from '../compose.ts'
 import { homeOf, isSettled, pathOn, writeByHand, writeUnderName } from '../meddling.ts'
 import type { Project } from '../model.ts'
@@ -23,6 +24,8 @@ export const NAMES = {
     async run(play, project, id) {
       const mount = project.deployed?.mounts.find(({ store, isDisposable }) => store === id && !isDisposable)
       if (mount === undefined || play.cluster.hasFullDisk) return false
+      // A host that has just ceased to be the standby is about to free the name.
+      await sleep(2000)
       for (const host of play.cluster.living) {
         if (host.name === play.model.store(id).host || !(await isBlocked(host, project, mount))) continue
         return writeUnderName(

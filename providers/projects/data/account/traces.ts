@@ -72,7 +72,7 @@ export function tracesOf(host: DataHost, { name, record }: Subject, marks: Proje
     .filter(({ scope, volume }) => volume && (scope === 'disposable' || volume.hasDriver))
   const vacated = [
     ...marks.kept.map(({ names }) => names),
-    ...[...marks.renamed, marks.shown].map((each) => each?.places),
+    ...[...marks.renamed, marks.shown, marks.blocked].map((each) => each?.places),
   ]
   return [
     ...current,

@@ -57,7 +57,10 @@ export async function blockNames(
   const { name, homes } = project
   const { blocked, kept, shown, used } = marks
   if (project.move !== null) return
-  if (blocked && homeOf(project, node) !== undefined) return freeBlockedNames(host, name, signal)
+  if (blocked && homeOf(project, node) !== undefined) {
+    await freeBlockedNames(host, name, signal)
+    return host.marks.erase(name, 'blocked', signal)
+  }
   const has = (places: DataLocations | undefined, place: DataPlace): boolean =>
     Object.values(places ?? {}).some((each) => holds(each, place))
   const wasBlocked = (place: DataPlace): boolean =>
@@ -77,9 +80,18 @@ export async function blockNames(
       seen?.content === 'missing' && top?.content !== 'missing' && seen.detours.length === top?.detours.length
     )
   }
-  const free = []
-  for (const entry of wanted) if (await isFree(entry[1])) free.push(entry)
-  if (free.length === 0) return
+  // An attempt that was interrupted has left blockers without a mark, which nothing would ever delete.
+  const isUnmarked = async (place: DataPlace): Promise<boolean> =>
+    'volume' in place
+      ? (await storage.volume(place.volume, signal))?.Options?.device?.startsWith(nowhereOf(name, '')) ===
+        true
+      : disk?.sightings[place.path]?.resolved.startsWith(nowhereOf(name, '')) === true
+  const [free, unmarked]: [string, DataPlace][][] = [[], []]
+  for (const entry of wanted) {
+    if (await isUnmarked(entry[1])) unmarked.push(entry)
+    else if (await isFree(entry[1])) free.push(entry)
+  }
+  if (free.length + unmarked.length === 0) return
   const holder = homes[0]?.node ?? ''
   const target = nowhereOf(name, holder)
   const links = free.flatMap(([, place]) => ('path' in place ? { name: place.path, target } : []))
@@ -91,13 +103,16 @@ export async function blockNames(
   await host.marks.write(
     name,
     'blocked',
-    { places: { ...blocked?.places, ...Object.fromEntries(free) } },
+    { places: { ...blocked?.places, ...Object.fromEntries([...free, ...unmarked]) } },
     signal,
   )
   await syncDisks(signal)
 }
 
-/** Deletes the blockers of `blockNames`, once the project has come here or has been removed. */
+/**
+ * Deletes the blockers of `blockNames`, once the project has come here or has been removed. The mark keeps the names that somebody has
+ * used meanwhile, so that the list of the project's data still has them.
+ */
 export async function freeBlockedNames(host: DataHost, project: string, signal: AbortSignal): Promise<void> {
   const { storage, marks } = host
   const { blocked } = await marks.read(project, signal)
@@ -116,5 +131,9 @@ export async function freeBlockedNames(host: DataHost, project: string, signal: 
     return target.startsWith(nowhereOf(project, '')) ? { name, target } : []
   })
   if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
-  await marks.erase(project, 'blocked', signal)
+  const used = []
+  for (const entry of Object.entries(blocked.places))
+    if (await storage.has(entry[1], signal)) used.push(entry)
+  if (used.length === 0) await marks.erase(project, 'blocked', signal)
+  else await marks.write(project, 'blocked', { places: Object.fromEntries(used) }, signal)
 }
