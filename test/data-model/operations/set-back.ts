@@ -5,7 +5,7 @@ import { until } from '../../until.ts'
 import type { Cluster } from '../cluster.ts'
 import { imageOf } from '../compose.ts'
 import { homeOf, pathOn, writeUnderName } from '../meddling.ts'
-import type { Project } from '../model.ts'
+import { mountsOf, type Project } from '../model.ts'
 import { api, markersOf } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import { fits, runs, violation } from '../oracle.ts'
@@ -78,7 +78,12 @@ export const SET_BACK = {
         }),
       )
       if (folders.length === 0) return false
-      const isRead = ({ mount }: (typeof folders)[number]): boolean => Number(mount.store.slice(1)) % 2 === 1
+      // A project that mounts the folder above would rightly find what the user has put under the name.
+      const isRead = ({ play, mount }: (typeof folders)[number]): boolean =>
+        Number(mount.store.slice(1)) % 2 === 1 ||
+        play.projects
+          .flatMap(mountsOf)
+          .some(({ store, source }) => store === mount.store && source.kind === 'above')
       await bootWithoutAgent(plays, host)
       for (const each of folders) {
         const { play, project, mount, path, reader } = each

@@ -18,7 +18,6 @@ function policy(Name: string, MaximumRetryCount = 0): Docker.ContainerCreateOpti
 export const RESTARTS: Observations = {
   async 'a daemon that stops its containers takes no request'(s) {
     await s.run('slow', ['stubborn'], { StopTimeout: 4 })
-    await s.ready('slow')
     const restarted = s.setting.restart('SIGTERM', false)
     await sleep(2000)
     const isAnswered = await s.ask('GET /containers/json').then(Boolean, () => false)
