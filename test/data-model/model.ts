@@ -23,6 +23,8 @@ export interface Store {
   /** The user has done something that may have deleted it. */
   mayBeGone: boolean
   wasDisposable?: boolean
+  /** When a project that had it as disposable was last removed. Its versions no longer tell that. */
+  disposableUntilMs?: number
   /** The last entry of its history that a project with `--confirm-writes` has acknowledged. */
   confirmed?: { readonly project: string; readonly index: number }
 }

@@ -273,6 +273,8 @@ export class Play {
     isDone: boolean,
   ): void {
     if (detail === null) {
+      for (const { store, isDisposable } of [...project.versions.values()].flatMap(({ spec }) => spec.mounts))
+        if (isDisposable) this.model.store(store).disposableUntilMs = Date.now()
       this.model.setDeployed(project, null)
       return
     }

@@ -67,9 +67,11 @@ export const BACKUPS = {
         const held = heldBetween(store, atMs - slackMs, atMs + slackMs)
         // The snapshot may be from before the store came into the pool. It must then stay as it is.
         const versions = [...project.versions].filter(([number]) => Math.abs(number - snapshot.version) <= 1)
-        const wasKept = versions.every(([, { spec }]) =>
-          spec.mounts.some((each) => each.store === store.id && !each.isDisposable),
-        )
+        const wasKept =
+          atMs > (store.disposableUntilMs ?? 0) &&
+          versions.every(([, { spec }]) =>
+            spec.mounts.some((each) => each.store === store.id && !each.isDisposable),
+          )
         return [
           store.id,
           wasKept && held.length > 0 ? held : store.possible && [...held, ...store.possible],
