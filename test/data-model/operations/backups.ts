@@ -65,17 +65,16 @@ export const BACKUPS = {
           : SNAPSHOT_SLACK_MS
       const contents = play.model.storesOf(project).map((store) => {
         const held = heldBetween(store, atMs - slackMs, atMs + slackMs)
-        // The snapshot may be from before the store came into the pool. It must then stay as it is.
+        // The snapshot may be from before the store came into the pool. It must then stay as it is, if a service mounts it.
         const versions = [...project.versions].filter(([number]) => Math.abs(number - snapshot.version) <= 1)
         const wasKept =
           atMs > (store.disposableUntilMs ?? 0) &&
           versions.every(([, { spec }]) =>
             spec.mounts.some((each) => each.store === store.id && !each.isDisposable),
           )
-        return [
-          store.id,
-          wasKept && held.length > 0 ? held : store.possible && [...held, ...store.possible],
-        ] as const
+        const isMounted = mountsOf(project).some((each) => each.store === store.id)
+        const possible = store.possible && [...held, ...store.possible, ...(isMounted ? [] : [''])]
+        return [store.id, wasKept && held.length > 0 ? held : possible] as const
       })
       const words = `projects restore ${project.name} --snapshot ${snapshot.id} --yes`
       return play.change(project, words, { contents: new Map(contents) })
