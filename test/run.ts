@@ -67,7 +67,10 @@ else process.exitCode = await main()
 
 async function main(): Promise<number> {
   const isNamed = positionals.length > 0
-  const found = globSync((isNamed ? positionals : ['test']).map(patternOf)).sort()
+  // Named files begin in the given order, so that a caller can put the longest first.
+  const found = [
+    ...new Set((isNamed ? positionals : ['test']).flatMap((each) => globSync(patternOf(each)).sort())),
+  ]
   const files = isNamed ? found : found.filter((file) => isLong(file) === values.long)
   if (files.length === 0) {
     process.stderr.write(

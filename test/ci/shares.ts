@@ -32,7 +32,8 @@ export function divide(entries: readonly Entry[], times: Times): Division {
   const shared = byTier.get(null) ?? []
   return {
     core: TIERS.map((name) => {
-      const own = byTier.get(name) ?? []
+      // The longest begin first, so that no file runs alone at the end.
+      const own = (byTier.get(name) ?? []).toSorted((a, b) => (times[b.name] ?? 0) - (times[a.name] ?? 0))
       return { name, entries: own, seconds: durationOf(own, times) + (times[name] ?? 0) }
     }),
     shares: packed(shared, times).map((share, at) => ({
