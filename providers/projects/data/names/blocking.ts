@@ -86,7 +86,8 @@ export async function blockNames(
       ? (await storage.volume(place.volume, signal))?.Options?.device?.startsWith(nowhereOf(name, '')) ===
         true
       : disk?.sightings[place.path]?.resolved.startsWith(nowhereOf(name, '')) === true
-  const [free, unmarked]: [string, DataPlace][][] = [[], []]
+  const free: typeof wanted = []
+  const unmarked: typeof wanted = []
   for (const entry of wanted) {
     if (await isUnmarked(entry[1])) unmarked.push(entry)
     else if (await isFree(entry[1])) free.push(entry)
