@@ -280,3 +280,11 @@ t.test('the folder of a test is removed although something still writes there', 
   })
   t.equal(status, 0, 'the removal is tried again', { output })
 })
+
+t.test('the results of a file that fills the pipe do not count for the next one', async (t) => {
+  const files = {
+    'test/a/1.test.ts': "t.comment('x'.repeat(4_000_000))\nt.pass()",
+    'test/a/2.test.ts': 't.pass()',
+  }
+  t.match(runTests(t, files, ['--no-skips']), { status: 0 })
+})

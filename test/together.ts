@@ -22,6 +22,8 @@ for (const file of (process.env.TEST_FILES ?? '').split('\n')) {
   await import(pathToFileURL(resolve(root, file)).href)
   // A test may change the folder or the environment for a while. The next file would load under that, and skip what needs PATH.
   while (!t.idle) await once(t, 'idle')
+  // tap holds its lines back while the pipe is full, and they would count for the next file.
+  while (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
   // Node would write the cache only at exit. In a new checkout, all other processes would strip the same types until then.
   flushCompileCache()
   const before = usedSeconds
