@@ -1,6 +1,7 @@
 /* What else happens to ports and own addresses: other users of a port, forecasts, and faults that leave the hosts running. */
 import assert from 'node:assert/strict'
 import type { DrillReport } from '../../../agent/features/reboot/drill/answers.ts'
+import type { Host } from '../../real/hosts/host.ts'
 import { until } from '../../until.ts'
 import { api } from '../contenders/constellation.ts'
 import { FLOATING_ADDRESS, VISITOR_ADDRESS } from '../lab.ts'

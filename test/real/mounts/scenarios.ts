@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import t from 'tap'
 import { safety } from '../../safety.ts'
+import { until } from '../../until.ts'
 import { idle, openSite } from '../backups/site.ts'
 
 const SLOW = { timeout: 400_000 }
@@ -102,7 +103,9 @@ async function pool(t): Promise<void> {
   t.match(await deploy('kept', composeOf('1'), '--on n1 --standby-on n2 --takeover manual'), /^0 /)
   t.match(await deploy('kept', composeOf('2')), /^0 /)
   await addDisk(`${dataOf('kept')}/photos`)
-  t.ok(await site.reported(/lack the files at "\.\/data\/photos"/))
+  await until(async () => /lack the files at "\.\/data\/photos"/.test((await cli('status')).text), {
+    within: 120_000,
+  })
   t.match(flat(await cli('projects move kept n2')), /^1 .*another file system is mounted at/)
   t.match(
     flat(await cli('projects rollback kept --with-data --yes')),

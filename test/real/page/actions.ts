@@ -1,3 +1,6 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import type { Test } from 'tap'
 import { until } from '../../until.ts'
 import type { Cluster } from '../cluster.ts'
@@ -41,6 +44,11 @@ export async function hostActions(t: Test, cluster: Cluster, visitor: Visitor): 
   await visitor.press('Move dns_writer')
   await visitor.confirm('Move')
   await visitor.sees(new RegExp(`^(?!${before})n\\d holds dns_writer`), '.notice')
+  // The page calls a service healthy only if its server answers.
+  const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1')
+  t.teardown(() => void server.close())
+  await once(server, 'listening')
+  await register(n2, 'wiki', { Port: (server.address() as AddressInfo).port })
   await visitor.go('services/wiki')
   await act('Maintenance of wiki on n2', 'Begin maintenance', 'taken out')
   await act('End maintenance of wiki on n2', 'End maintenance', 'healthy')

@@ -7,10 +7,10 @@ import type { Visitor } from './visitor.ts'
 export async function register(
   agent: AgentProcess,
   ID: string,
-  { Name = ID, field = 'rule' } = {},
+  { Name = ID, field = 'rule', Port = 8080 } = {},
 ): Promise<void> {
   const Tags = ['traefik.enable=true', `traefik.http.routers.${ID}.${field}=Host(\`${ID}.example.com\`)`]
-  const body = JSON.stringify({ ID, Name, Port: 8080, Tags, Check: { TTL: '1h', Status: 'passing' } })
+  const body = JSON.stringify({ ID, Name, Port, Tags, Check: { TTL: '1h', Status: 'passing' } })
   await agent.ask('/v1/agent/service/register', { method: 'PUT', body })
 }
 

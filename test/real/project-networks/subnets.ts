@@ -99,13 +99,17 @@ export async function subnets(t: Test): Promise<void> {
   })
 
   await step('a fixed address outlasts the loss of its host', async (t) => {
+    // The filter `name=db` would also match the hexadecimal name of a helper container.
+    const copiesOfDb = () =>
+      n2.docker('ps', '-f', 'label=com.docker.compose.service=db', '--format', '{{.Names}}')
+    t.match(await copiesOfDb(), /db-1$/)
     t.equal(await get(n2, 'db', 'localhost'), 'db')
     await n2.place.shell(
       'nft "table ip cut { chain in { type filter hook input priority 0; iifname eth0 drop; }; chain out { type filter hook output priority 0; oifname eth0 drop; }; }"',
     )
     await t.resolves(until(() => get(n1, 'web', '10.60.2.30'), PATIENCE))
     await n2.place.shell('nft delete table ip cut')
-    await until(async () => (await n2.docker('ps', '-qf', 'name=db')) === '', PATIENCE)
+    await until(async () => (await copiesOfDb()) === '', { ...PATIENCE, why: copiesOfDb })
     t.equal(await until(() => get(n2, 'web', '10.60.2.30'), PATIENCE), 'db', 'also from its former host')
   })
 

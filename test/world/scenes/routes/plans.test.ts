@@ -24,8 +24,8 @@ t.test('a plan refuses what would not start, accepts unchanged files, and quotes
     await site.deploy({ services: { web } }, '--domain shop.test')
     t.match(await plan({ services: { web } }), /exit 0$/, 'the port of a domain may come from a label')
 
-    await n1.host.must(['sh', '-ec', 'mkdir -p /srv/work /srv/real/db; ln -s /srv/real /srv/work/volumes'])
-    const [editor, db] = ['/srv/work:/work', '/srv/work/volumes/db:/db'].map((mount) =>
+    await n1.host.must(['sh', '-ec', 'mkdir -p /srv/desk /srv/real/db; ln -s /srv/real /srv/desk/volumes'])
+    const [editor, db] = ['/srv/desk:/desk', '/srv/desk/volumes/db:/db'].map((mount) =>
       app(1, { volumes: [mount] }),
     )
     t.match(
