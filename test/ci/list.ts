@@ -8,6 +8,7 @@ import { GROUP_SETS } from '../lab/groups.ts'
 import { RENTED } from '../lab/rented/play.ts'
 import { ROWS } from '../lab/rows/all.ts'
 import { plays } from '../lab/run.ts'
+import { inSeries } from '../lab/series.ts'
 import { isLong } from '../long.ts'
 
 /** What each run plays, in this order. */
@@ -18,8 +19,8 @@ export type Tier = (typeof TIERS)[number]
 export interface Entry {
   /** A file, or `lab ` and what the lab plays. */
   readonly name: string
-  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lab' | 'data-model'
-  /** Its arguments for the command of its kind. */
+  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lab'
+  /** Its arguments for the command of its kind. Those of the kind `lab` begin with the script of `npm run`. */
   readonly args: readonly string[]
   /** Null for one that belongs into a share. */
   readonly tier: Tier | null
@@ -39,6 +40,8 @@ const CONTRACTS = [
 ]
 /** The rows that keepalived and Consul play too. */
 const BESIDE_PEERS = ['loss', 'route', 'cable-holder']
+/** One round says little about a time, and the machines of CI differ. */
+const ONE_ROUND = ['--rounds', '1', '--minutes', '5', '--small', '--no-times']
 /** The seeds are fixed, so that a failure belongs to the commit. */
 const SEEDS = ['--seed', '101', '--seeds', '6', '--minutes', '5', '--no-shrink']
 
@@ -59,8 +62,8 @@ export function allEntries(): readonly Entry[] {
   } = Object.groupBy(tests, (file) =>
     isLong(file) ? (matches(file, SIMULATED) ? 'simulated' : 'long') : 'short',
   )
-  const groups = [CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)].map((group) =>
-    lab([group]),
+  const groups = inSeries([CERTIFICATES, RENTED, ...GROUP_SETS.flatMap(({ groups }) => groups)]).map(
+    (series) => lab(series),
   )
   return [
     { name: 'lint', kind: 'lint', args: [], tier: 'npm test' },
@@ -72,7 +75,7 @@ export function allEntries(): readonly Entry[] {
     ...files('trial', globSync('test/**/*.trial.ts').sort()),
     ...rowEntries(),
     ...groups.map((entry): Entry => (entry.name === 'lab readme' ? { ...entry, tier: 'contracts' } : entry)),
-    { name: 'data-model', kind: 'data-model', args: SEEDS, tier: null },
+    { name: 'data-model', kind: 'lab', args: ['data-model', '--', ...SEEDS], tier: null },
     // The simulation plays all sequences. These also need the real systemd, and what only the real Compose reads.
     replay('shutdowns'),
     replay('by-host'),
@@ -84,13 +87,18 @@ function matches(file: string, patterns: readonly string[]): boolean {
 }
 
 function replay(name: string): Entry {
-  const args = ['--replay', `test/data-model/sequences/${name}.txt`, '--no-shrink']
-  return { name: `data-model ${name}`, kind: 'data-model', args, tier: null }
+  const args = ['data-model', '--', '--replay', `test/data-model/sequences/${name}.txt`, '--no-shrink']
+  return { name: `data-model ${name}`, kind: 'lab', args, tier: null }
 }
 
 function lab(played: readonly { name: string }[], ...flags: readonly string[]): Entry {
   const args = [...played.map(({ name }) => name), ...flags]
-  return { name: `lab ${args.join(' ')}`, kind: 'lab', args, tier: null }
+  return {
+    name: `lab ${args.join(' ')}`,
+    kind: 'lab',
+    args: ['lab', '--', ...ONE_ROUND, ...args],
+    tier: null,
+  }
 }
 
 /** One set-up of Constellation plays each row. The rows of one set-up share its hosts, since those take longer to set up than most rows to play. */

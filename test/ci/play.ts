@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { readOrEmpty } from '../../runtime/read.ts'
-import type { Part } from './shares.ts'
+import { JOBS, type Part } from './shares.ts'
 import { resultOf, type Step, type StepResult, stepsOf } from './steps.ts'
 
 const PASSED = 'node_modules/.cache/ci-passed.json'
@@ -30,14 +30,20 @@ export async function play(parts: readonly Part[], resumes: boolean, signal: Abo
       entries.filter((entry) => open.includes(entry)),
       open,
     )
-    for (const step of steps) {
-      if (signal.aborted || prepared.has(step.title)) continue
-      if (step.entries.length === 0) prepared.add(step.title)
-      print(`== ${minutesText(process.uptime())} ${name}: ${step.title}`)
-      const result = await run(step, signal)
-      results.push(result)
-      writeFileSync(PASSED, JSON.stringify(Object.assign(passed, result.seconds)))
+    const work = async (queue: Iterable<Step>): Promise<void> => {
+      for (const step of queue) {
+        if (signal.aborted || prepared.has(step.title)) continue
+        if (step.entries.length === 0) prepared.add(step.title)
+        print(`== ${minutesText(process.uptime())} ${name}: ${step.title}`)
+        const result = await run(step, signal)
+        results.push(result)
+        writeFileSync(PASSED, JSON.stringify(Object.assign(passed, result.seconds)))
+      }
     }
+    const labs = steps.filter((step) => step.entries[0]?.kind === 'lab')
+    await work(steps.filter((step) => !labs.includes(step)))
+    const waiting = labs.values()
+    await Promise.all(Array.from({ length: JOBS.lab }, () => work(waiting)))
     const failures = results.slice(first).flatMap((result) => result.failures)
     const verdict = signal.aborted ? 'INTERRUPTED' : failures.length > 0 ? 'FAILED' : 'passed'
     summary.push(

@@ -18,8 +18,11 @@ export interface Division {
   readonly shares: readonly Part[]
 }
 
-/** How many files of a kind run at a time. */
-export const JOBS: Partial<Record<Entry['kind'], number>> = { short: 6, simulated: 2, long: 3, trial: 3 }
+/** How many entries of a kind run at a time. A lab waits for much of its time, so two keep two cores busy. */
+export const JOBS = { lint: 1, short: 6, simulated: 2, long: 3, trial: 3, lab: 2 } as const satisfies Record<
+  Entry['kind'],
+  number
+>
 /** The core leaves this much of a run's 50 minutes. An entry that takes longer is a share of its own. */
 const SHARE_SECONDS = 780
 
@@ -55,12 +58,12 @@ function packed(entries: readonly Entry[], times: Times): readonly Entry[][] {
   return shares
 }
 
-/** The kinds are played in turn. Files that run side by side take at least as long as the longest of them. */
+/** The kinds are played in turn. Entries that run side by side take at least as long as the longest of them. */
 function durationOf(entries: readonly Entry[], times: Times): number {
   let total = 0
   for (const [kind, ofKind] of Map.groupBy(entries, ({ kind }) => kind)) {
     const seconds = ofKind.map(({ name }) => times[name] ?? 0)
-    total += Math.max(...seconds, seconds.reduce((sum, each) => sum + each) / (JOBS[kind] ?? 1))
+    total += Math.max(...seconds, seconds.reduce((sum, each) => sum + each) / JOBS[kind])
   }
   return total
 }

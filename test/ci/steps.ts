@@ -30,9 +30,7 @@ const COMMANDS: Readonly<Record<Entry['kind'], string>> = {
   simulated: `npm test -- --no-skips --jobs ${JOBS.simulated}`,
   long: `npm test -- --no-skips --jobs ${JOBS.long}`,
   trial: `npm test -- --no-skips --jobs ${JOBS.trial}`,
-  // One round says little about a time, and the machines of CI differ.
-  lab: 'npm run -s lab -- --rounds 1 --minutes 5 --small --no-times',
-  'data-model': 'npm run -s data-model --',
+  lab: 'npm run -s',
 }
 const TITLES: Partial<Record<Entry['kind'], string>> = {
   short: 'npm test',

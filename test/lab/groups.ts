@@ -64,18 +64,19 @@ export function needsDisks(group: Group): boolean {
   return !GROUPS.includes(group)
 }
 
-/** Plays the timed groups one by one, and then the others, `jobs` at a time. Returns the results in the order of `groups`. */
-export async function inTurns<Played extends Pick<Group, 'isTimed'>, Result>(
-  groups: readonly Played[],
+/** Plays the series with a timed group one by one, and then the others, `jobs` at a time. Returns the results in the order of `all`. */
+export async function inTurns<Played extends readonly Pick<Group, 'isTimed'>[], Result>(
+  all: readonly Played[],
   jobs: number,
-  play: (group: Played) => Promise<readonly Result[]>,
+  play: (series: Played) => Promise<readonly Result[]>,
 ): Promise<Result[]> {
   const results = new Map<Played, readonly Result[]>()
   const work = async (queue: Iterable<Played>): Promise<void> => {
-    for (const group of queue) results.set(group, await play(group))
+    for (const series of queue) results.set(series, await play(series))
   }
-  await work(groups.filter(({ isTimed }) => isTimed))
-  const shared = groups.filter(({ isTimed }) => !isTimed).values()
+  const timed = all.filter((series) => series.some(({ isTimed }) => isTimed))
+  await work(timed)
+  const shared = all.filter((series) => !timed.includes(series)).values()
   await Promise.all(Array.from({ length: jobs }, () => work(shared)))
-  return groups.flatMap((group) => results.get(group) ?? [])
+  return all.flatMap((series) => results.get(series) ?? [])
 }

@@ -29,6 +29,7 @@ import type { Row } from './row.ts'
 import { ROWS } from './rows/all.ts'
 import { installed, type Plan, playSideBySide, plays } from './run.ts'
 import type { Outcome } from './scenes.ts'
+import { inSeries } from './series.ts'
 import { DATABASES } from './standby/compose.ts'
 import { figuresText, judge, type Results } from './table.ts'
 import { withEarlierPackage } from './upgrade/packages.ts'
@@ -118,7 +119,7 @@ async function main(names: readonly string[], options: Options): Promise<void> {
         shared,
         site,
       )
-    : await inTurns(groups, options.jobs, (group) => onNewHosts([group], shared, site))
+    : await inTurns(inSeries(groups), options.jobs, (series) => onNewHosts(series, shared, site))
   if (isEnding) return
   const rented = has(RENTED) ? await playRented({ shared, isShort, open: labs, tell }) : []
   const played = await playRows({ contenders, rows, rounds, isShort, shared, labs, tell }, options.jobs)
@@ -264,12 +265,7 @@ try {
       ),
     )
     .option('--rounds <count>', 'rounds of each event', count, 5)
-    .option(
-      '--jobs <count>',
-      'groups of scenes, or contenders, at a time; what judges a time runs alone',
-      count,
-      1,
-    )
+    .option('--jobs <count>', 'clusters at a time; what judges a time runs alone', count, 1)
     .option('--minutes <count>', 'duration of standby-chaos', count, 30)
     .option('--seed <number>', 'repeat the faults of an earlier standby-chaos', count)
     .addOption(
