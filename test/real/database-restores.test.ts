@@ -1,17 +1,6 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { COMPOSE, playInOwnNamespace } from './docker/own-namespace.ts'
 
-const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
-const reason =
-  unavailable(['dockerd', 'containerd', 'restic', 'pg_dumpall', 'mariadbd', 'sqlite3']) ??
-  (hasCompose ? null : 'needs Compose 2 or later')
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('databases outlive their host', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./backups/databases.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = ['dockerd', 'containerd', 'restic', 'pg_dumpall', 'mariadbd', 'sqlite3', COMPOSE]
+await playInOwnNamespace(programs, () => import('./backups/databases.ts'))

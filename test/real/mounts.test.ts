@@ -1,17 +1,6 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { COMPOSE, playInOwnNamespace } from './docker/own-namespace.ts'
 
-const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
-const reason =
-  unavailable(['dockerd', 'containerd', 'restic', 'mkfs.btrfs', 'rsync', 'bindfs']) ??
-  (hasCompose ? null : 'needs Compose 2 or later')
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('file servers, mounted disks and single files stay as they are', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./mounts/scenarios.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = ['dockerd', 'containerd', 'restic', 'mkfs.btrfs', 'rsync', 'bindfs', COMPOSE]
+await playInOwnNamespace(programs, () => import('./mounts/scenarios.ts'))

@@ -1,26 +1,17 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { COMPOSE, playInOwnNamespace } from './docker/own-namespace.ts'
 
-const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
-const reason =
-  unavailable([
-    'dockerd',
-    'containerd',
-    'docker',
-    'docker-registry',
-    'htpasswd',
-    'traefik',
-    'restic',
-    'mkfs.btrfs',
-    'chromium',
-  ]) ?? (hasCompose ? null : 'needs Compose 2 or later')
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('the pages of people with one project', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./page/projects/people.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = [
+  'dockerd',
+  'containerd',
+  'docker',
+  'docker-registry',
+  'htpasswd',
+  'traefik',
+  'restic',
+  'mkfs.btrfs',
+  'chromium',
+  COMPOSE,
+]
+await playInOwnNamespace(programs, () => import('./page/projects/people.ts'))

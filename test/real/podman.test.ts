@@ -1,14 +1,6 @@
 // @long: run by `npm run test:long`
 
 import { BUSYBOX } from './docker/image.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { playInOwnNamespace } from './docker/own-namespace.ts'
 
-const reason = unavailable(['podman', 'conmon', 'runc', BUSYBOX])
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('the containers of a real Podman', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./docker/podman-scenarios.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+await playInOwnNamespace(['podman', 'conmon', 'runc', BUSYBOX], () => import('./docker/podman-scenarios.ts'))

@@ -1,23 +1,7 @@
 // @long: run by `npm run test:long`
 
 import { BUSYBOX } from './docker/image.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { playInOwnNamespace } from './docker/own-namespace.ts'
 
-const reason = unavailable([
-  'dockerd',
-  'containerd',
-  'runc',
-  'btrfs',
-  'rsync',
-  'mkfs.ext4',
-  'python3',
-  BUSYBOX,
-])
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('pools on a real Docker engine', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./pools/scenarios.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = ['dockerd', 'containerd', 'runc', 'btrfs', 'rsync', 'mkfs.ext4', 'python3', BUSYBOX]
+await playInOwnNamespace(programs, () => import('./pools/scenarios.ts'))

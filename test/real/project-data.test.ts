@@ -1,14 +1,7 @@
 // @long: run by `npm run test:long`
 
 import { BUSYBOX } from './docker/image.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { playInOwnNamespace } from './docker/own-namespace.ts'
 
-const reason = unavailable(['dockerd', 'containerd', 'runc', BUSYBOX])
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('the data of projects in real Docker engines', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./project-data/scenarios.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = ['dockerd', 'containerd', 'runc', BUSYBOX]
+await playInOwnNamespace(programs, () => import('./project-data/scenarios.ts'))

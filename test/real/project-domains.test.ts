@@ -1,17 +1,6 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { COMPOSE, playInOwnNamespace } from './docker/own-namespace.ts'
 
-const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
-const reason =
-  unavailable(['dockerd', 'containerd', 'traefik', 'pebble']) ??
-  (hasCompose ? null : 'needs Compose 2 or later')
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('a project without labels becomes an HTTPS site', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./project-domains/scenario.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = ['dockerd', 'containerd', 'traefik', 'pebble', COMPOSE]
+await playInOwnNamespace(programs, () => import('./project-domains/scenario.ts'))

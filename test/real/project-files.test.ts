@@ -1,16 +1,5 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { COMPOSE, playInOwnNamespace } from './docker/own-namespace.ts'
 
-const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
-const reason =
-  unavailable(['dockerd', 'containerd', 'restic']) ?? (hasCompose ? null : 'needs Compose 2 or later')
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('files are copied, and come back from backups', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./backups/files.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+await playInOwnNamespace(['dockerd', 'containerd', 'restic', COMPOSE], () => import('./backups/files.ts'))

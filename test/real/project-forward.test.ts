@@ -1,17 +1,6 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { COMPOSE, playInOwnNamespace } from './docker/own-namespace.ts'
 
-const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
-const reason =
-  unavailable(['dockerd', 'containerd', 'redis-server', 'redis-benchmark']) ??
-  (hasCompose ? null : 'needs Compose 2 or later')
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('forwarded ports and kept logs', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./project-exec/forward-and-logs.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = ['dockerd', 'containerd', 'redis-server', 'redis-benchmark', COMPOSE]
+await playInOwnNamespace(programs, () => import('./project-exec/forward-and-logs.ts'))

@@ -1,17 +1,11 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { COMPOSE, playInOwnNamespace } from './docker/own-namespace.ts'
 
-const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
-const skip =
-  unavailable(['dockerd', 'containerd', 'docker', 'iptables', 'nft', 'nsenter']) ??
-  (hasCompose ? false : 'needs Compose 2 or later')
-if (skip === false && !isInOwnNamespace()) {
-  process.exitCode = await enterOwnNamespace()
-} else {
+const programs = ['dockerd', 'containerd', 'docker', 'iptables', 'nft', 'nsenter', COMPOSE]
+await playInOwnNamespace(programs, async () => {
   const { default: t } = await import('tap')
   const { scenario } = await import('./project-networks/scenario.ts')
   t.setTimeout(900_000)
-  t.test('networks span a server and two hosts behind NAT', { skip, timeout: 890_000 }, scenario)
-}
+  t.test('networks span a server and two hosts behind NAT', { timeout: 890_000 }, scenario)
+})

@@ -1,19 +1,5 @@
 // @long: run by `npm run test:long`
 
-import { findCompose } from '../../providers/projects/runner/plan/compose-program.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { COMPOSE, playInOwnNamespace } from './docker/own-namespace.ts'
 
-const hasCompose = (await findCompose(AbortSignal.timeout(30_000))) !== null
-const reason = unavailable(['dockerd', 'containerd']) ?? (hasCompose ? null : 'needs Compose 2 or later')
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test(
-    'projects, secrets, certificates and sources survive each kind of restore',
-    { skip: reason },
-    () => {},
-  )
-} else if (isInOwnNamespace()) {
-  await import('./rehearsal/projects.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+await playInOwnNamespace(['dockerd', 'containerd', COMPOSE], () => import('./rehearsal/projects.ts'))

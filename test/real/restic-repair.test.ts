@@ -1,13 +1,6 @@
 // @long: run by `npm run test:long`
 
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { playInOwnNamespace } from './docker/own-namespace.ts'
 
-const reason = unavailable(['dockerd', 'containerd', 'runc', 'restic', 'sshd'])
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('a damaged repository is repaired', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./restic/repair.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = ['dockerd', 'containerd', 'runc', 'restic', 'sshd']
+await playInOwnNamespace(programs, () => import('./restic/repair.ts'))

@@ -1,13 +1,5 @@
 // @long: run by `npm run test:long`
 
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from './docker/own-namespace.ts'
+import { playInOwnNamespace } from './docker/own-namespace.ts'
 
-const reason = unavailable(['traefik', 'nft'])
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('a visitor while a host is silent', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./retries/silence-scenarios.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+await playInOwnNamespace(['traefik', 'nft'], () => import('./retries/silence-scenarios.ts'))

@@ -7,6 +7,32 @@ const MARK = 'CONSTELLATION_TEST_ENGINE_NAMESPACE'
 /** The address of this host for others, in the namespace; published ports are reached there. */
 export const HOST_ADDRESS = '10.88.0.1'
 
+/** Stands for Compose 2 or later among the programs of {@link playInOwnNamespace}. */
+export const COMPOSE = 'docker compose'
+
+/**
+ * Loads the tests of a file in namespaces of their own. If this machine lacks something, it adds a skipped test instead.
+ * @param lacking what else is missing, if anything
+ */
+export async function playInOwnNamespace(
+  programs: readonly string[],
+  load: () => Promise<unknown>,
+  lacking: string | false | null = null,
+): Promise<void> {
+  const skip =
+    unavailable(programs.filter((program) => program !== COMPOSE)) ||
+    (programs.includes(COMPOSE) && (await lacksCompose())) ||
+    lacking
+  if (skip) (await import('tap')).default.test('all tests of this file', { skip }, () => {})
+  else if (isInOwnNamespace()) await load()
+  else process.exitCode = await enterOwnNamespace()
+}
+
+async function lacksCompose(): Promise<string | false> {
+  const { findCompose } = await import('../../../providers/projects/runner/plan/compose-program.ts')
+  return (await findCompose(AbortSignal.timeout(30_000))) === null && 'needs Compose 2 or later'
+}
+
 /** Why namespaces and these programs cannot be used here; null if they can. */
 export function unavailable(programs: readonly string[]): string | null {
   if (process.platform !== 'linux') return 'needs Linux'

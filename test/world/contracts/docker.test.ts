@@ -1,14 +1,7 @@
 // @long
 
 import { BUSYBOX } from '../../real/docker/image.ts'
-import { enterOwnNamespace, isInOwnNamespace, unavailable } from '../../real/docker/own-namespace.ts'
+import { playInOwnNamespace } from '../../real/docker/own-namespace.ts'
 
-const reason = unavailable(['dockerd', 'containerd', 'runc', 'docker-registry', 'htpasswd', BUSYBOX])
-if (reason !== null) {
-  const { default: t } = await import('tap')
-  t.test('the engine of the world does as Docker does', { skip: reason }, () => {})
-} else if (isInOwnNamespace()) {
-  await import('./docker/comparison.ts')
-} else {
-  process.exitCode = await enterOwnNamespace()
-}
+const programs = ['dockerd', 'containerd', 'runc', 'docker-registry', 'htpasswd', BUSYBOX]
+await playInOwnNamespace(programs, () => import('./docker/comparison.ts'))
