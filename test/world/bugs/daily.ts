@@ -52,6 +52,11 @@ export const BUGS: readonly Bug[] = [
     ['daily', 'requests and errors are counted', /the figures of shop are \[\[56,12\]\]/],
   ),
   bug(
+    'any answer passes for the metrics of Traefik',
+    ['providers/traefik/metrics.ts', 'if (!/^traefik_/m.test(text))', 'if (false)'],
+    ['daily', 'a Traefik without metrics', /shows .*the answer has no metrics/],
+  ),
+  bug(
     'an interrupted command reports success',
     ['agent/features/projects/cli/watching/watch.ts', 'open: 75,', 'open: 0,'],
     ['daily', 'logs are followed', /Ctrl-C ends only the watching/],

@@ -152,7 +152,7 @@ export class Unit {
   }
 }
 
-/** The service manager of a host, with `systemctl` and `systemd-notify`. */
+/** The service manager of a host, with `systemctl`, `systemd-notify` and one form of `systemd-run`. */
 export class Systemd {
   readonly #host: Host
   readonly #units = new Map<string, Unit>()
@@ -171,6 +171,7 @@ export class Systemd {
       for (const line of lines) unit?.notify(line)
       return 0
     })
+    host.install('/usr/bin/systemd-run', async (args) => this.#runWatcher(args))
     host.atBoot.push(() => {
       this.#process = host.start(['/sbin/init'], () => new Promise(() => {}))
       this.#isStopping = false
@@ -225,6 +226,20 @@ export class Systemd {
     if (verb === 'stop' || verb === 'restart') await unit.stop(process)
     if ((verb !== 'start' && verb !== 'restart') || (await unit.start(process))) return 0
     return print(`Job for ${unit.name}.service failed.`, 1, process.stderr)
+  }
+
+  /** Starts the unit with which `traefik update` waits for its own end. The script that would then roll back is not imitated. */
+  #runWatcher(args: readonly string[]): number {
+    const host = this.#host
+    const line = args.join(' ')
+    const [, name = '', pid] =
+      /--unit=(\S+) .* sh -c tail \S+ --pid=(\d+) /.exec(line) ?? host.world.refuse(`systemd-run ${line}`)
+    host.install(`/run/${name}`, async () => {
+      await host.processes.get(Number(pid))?.ended()
+      return host.world.refuse(`the script of ${name}`)
+    })
+    this.add(name, { argv: [`/run/${name}`], stopMs: 90_000 }).launch()
+    return 0
   }
 
   #beginShutdown(reboots: boolean): number {

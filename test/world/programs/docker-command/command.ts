@@ -48,6 +48,15 @@ const FORMS: readonly (readonly [RegExp, Form])[] = [
   [/^restart (\S+)$/, naming((container) => container.restart())],
   [/^stop (\S+)$/, naming((container) => container.stop())],
   [/^kill -s USR1 (.+)$/, naming((container) => container.kill({ signal: 'USR1' }))],
+  [/^rm ([^-]\S*)$/, naming((container) => container.remove())],
+  [
+    /^rename (\S+) (\S+)$/,
+    (docker, [id = '', name]) =>
+      docker
+        .getContainer(id)
+        .rename({ name })
+        .then(() => ''),
+  ],
   [/^rm (?:--force|-f) (.+)$/, naming((container) => container.remove({ force: true }))],
   [
     /^update --restart always (\S+)$/,

@@ -5,10 +5,10 @@ import t from 'tap'
 import type { ProjectFigures } from '../../../../agent/features/projects/api/figures/answers.ts'
 import { until } from '../../../until.ts'
 import type { Server } from '../../cluster.ts'
-import { shows, systemctl, told } from '../../operator.ts'
+import { commandsIn, said, shows, systemctl, told } from '../../operator.ts'
 import { app, Project } from '../../project.ts'
 import { visit } from '../../visitor.ts'
-import { labelled, TRAEFIK_FILE, withSite } from '../routes/site.ts'
+import { labelled, withSite } from '../routes/site.ts'
 
 const MIB = 2 ** 20
 /** A deploy tries the route by HTTP and by HTTPS, through the Traefik of its own host. */
@@ -71,9 +71,6 @@ t.test(
       await shows(n1, 'projects top', /figures are off/)
       await n1.must('settings unset projects.figures')
       await counts(138, 96)
-      n3.host.writeFile(TRAEFIK_FILE, n3.host.readFile(TRAEFIK_FILE).replace(/^metrics:.*\n( .*\n)*/m, ''))
-      await n3.host.must(['docker', 'restart', 'constellation-traefik'])
-      await shows(n1, 'projects top', /on n3: .*404.*traefik update/)
       for (const { host } of [n2, n3]) host.powerOff()
       await figures(n1, 'shop', ({ silentHosts, total }) => [silentHosts, total.requests], [
         ['n2', 'n3'],
@@ -83,6 +80,42 @@ t.test(
     })
   },
 )
+
+t.test('a Traefik without metrics and a wrong URL for them are named, and the remedies work', async (t) => {
+  await withSite(2, async (site) => {
+    const [n1, n2] = site.servers
+    const custom = (text: string) => n2.host.writeFile('/etc/constellation/traefik/custom.yml', text)
+    const counts = async (): Promise<void> => {
+      await figures(
+        n1,
+        'shop',
+        ({ notes }) => notes.filter((note) => /requests/.test(JSON.stringify(note))),
+        [],
+      )
+      const { total } = await n1.api<ProjectFigures>('projects/shop/figures')
+      await site.untilAnswers({ 'shop.test/': '200 shop' }, [n2])
+      await figures(n1, 'shop', (all) => Number(all.total.requests) > Number(total.requests), true)
+    }
+    await site.deploy(SHOP, '--on n1')
+    custom('metrics: null')
+    await n2.must('traefik update --force')
+    const [remedy] = commandsIn(await shows(n1, 'projects top', /on n2: .*404.*traefik update/))
+    custom('')
+    t.match(await said(n2, remedy), /Replaced the container.* exit 0$/)
+    await counts()
+
+    const readFrom = async (path: string): Promise<void> => {
+      await n2.must('config merge -', {
+        input: `projects: { traefik_metrics: "http://127.0.0.1:8580/${path}" }`,
+      })
+      await systemctl(n2, 'restart')
+    }
+    await readFrom('ping')
+    await shows(n1, 'projects top', /on n2: .*ping: the answer has no metrics.*set projects.traefik_metrics/)
+    await readFrom('metrics')
+    await counts()
+  })
+})
 
 t.test('data are measured, and a restart loop and a filling disk are findings', async (t) => {
   await withSite(2, async ({ servers }) => {
