@@ -3,10 +3,10 @@ import { guardFindings } from '../../../agent/features/docker/guard/part.ts'
 import { FakeTimers } from '../../fake-timers.ts'
 import { until } from '../../until.ts'
 import { t } from '../../world/tap.ts'
-import { GuardedHost } from './guarded-host.ts'
+import { JobHost, settle } from '../docker/run-once/job-host.ts'
 
 t.test('a silent guard stays while it is busy, and its successor gets twice the time', async (t) => {
-  const [host, timers] = [new GuardedHost(), new FakeTimers()]
+  const [host, timers] = [await JobHost.start('n1'), new FakeTimers()]
   const lives: number[] = []
   let startedAtMs: number | null = null
   const guard = host.newGuard(timers, {
@@ -17,7 +17,7 @@ t.test('a silent guard stays while it is busy, and its successor gets twice the 
     isBusy: async () => lives.length === 0 && timers.now() - Number(startedAtMs) < 30_000,
     remove: async () => void lives.push(timers.now() - Number(startedAtMs)),
   })
-  t.teardown(() => guard.stop().then(() => host.close()))
+  t.teardown(() => guard.stop())
   await guard.start()
   guard.need('test', true)
   for (; lives.length < 2; await setImmediate()) timers.advance(250)
@@ -27,19 +27,17 @@ t.test('a silent guard stays while it is busy, and its successor gets twice the 
 })
 
 t.test('an agent that starts keeps the guard that it finds, although nothing needs one yet', async (t) => {
-  const host = new GuardedHost()
+  const host = await JobHost.start('n1')
   const [first, second] = [host.newGuard(), host.newGuard()]
-  t.teardown(async () => {
-    await Promise.all([first.stop(), second.stop()])
-    await host.close()
-  })
+  t.teardown(() => Promise.all([first.stop(), second.stop()]))
   await first.start()
   first.need('test', true)
   await until(() => first.isAtWork, { why: 'the guard is at work' })
 
-  const removals = t.capture(host, 'killGuard', host.killGuard)
+  await settle()
+  host.local.events.length = 0
   await second.start()
   second.need('test', true)
   await until(() => second.isAtWork, { why: 'the next agent hears the guard' })
-  t.equal(removals().length, 0)
+  t.strictSame(host.local.events, [])
 })

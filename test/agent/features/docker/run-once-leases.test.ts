@@ -5,7 +5,7 @@ import type { Guard } from '../../../../providers/guard/guard.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../../consensus/cluster.ts'
 import { FakeMembership } from '../../../discovery/catalog/fixtures.ts'
-import { GuardedHost } from '../../../providers/guard/guarded-host.ts'
+import { JobHost } from '../../../providers/docker/run-once/job-host.ts'
 import { reportAtEnd } from '../../../safety.ts'
 import { until } from '../../../until.ts'
 import { t } from '../../../world/tap.ts'
@@ -23,7 +23,7 @@ const TIMES = {
 const SERVICE = 'job'
 
 interface HostNode {
-  readonly host: GuardedHost
+  readonly host: JobHost
   readonly leases: ClusterRunOnceLeases
   readonly runner: DockerRunOnce
   readonly guard: Guard
@@ -36,14 +36,14 @@ async function hosts(
   t: Test,
   priorities: Readonly<Record<string, string>> = {},
   settleMs = TIMES.settleMs,
-  refusal: Error | null = null,
+  refusal: string | null = null,
 ) {
   const cluster = new TestCluster()
   const ids = await cluster.found(3)
   const nodes = new Map<string, HostNode>()
   const tooMany: string[] = []
   reportAtEnd(t, 'one copy runs', () => tooMany)
-  const run = async (id: string, host: GuardedHost): Promise<void> => {
+  const run = async (id: string, host: JobHost): Promise<void> => {
     const membership = new FakeMembership(id)
     for (const other of ids) membership.set(other, { meta: { priority: priorities[other] ?? '100' } })
     const [client, guard, { source }] = [cluster.client(id), host.newGuard(), host]
@@ -64,7 +64,7 @@ async function hosts(
     const quiet = { log: silent, metrics: { ranOnce: () => {} }, onEvent: () => {} }
     const runner = new DockerRunOnce(
       { ownContainer: '' },
-      { source, engine: host, leases, timers: systemClock, ...quiet },
+      { source, engine: host.engine, leases, timers: systemClock, ...quiet },
     )
     const part = leases.around(runner)
     const stop = async (mayReturn = false) => {
@@ -77,21 +77,19 @@ async function hosts(
     await part.start()
   }
   const running = () => [...nodes].flatMap(([id, { host }]) => (host.running().length > 0 ? [id] : []))
-  const watch = setInterval(() => {
-    if (running().length > 1) tooMany.push(running().join(' and '))
-  }, 1)
   t.teardown(async () => {
-    clearInterval(watch)
     cluster.network.heal()
-    await Promise.all([...nodes.values()].map(({ stop, host }) => stop().then(() => host.close())))
+    await Promise.all([...nodes.values()].map(({ stop }) => stop()))
     await cluster.close()
   })
-  for (const id of ids) {
-    const host = new GuardedHost()
-    host.refusal = refusal
-    host.put({ id: `${id}1` })
+  const begin = async (id: string): Promise<void> => {
+    const host = await JobHost.start(id)
+    await host.create(`${id}1`)
+    if (refusal !== null) host.refuseGuards(refusal)
+    host.docker.onEvent(() => running().length > 1 && tooMany.push(running().join(' and ')))
     await run(id, host)
   }
+  await Promise.all(ids.map(begin))
   const node = (id: string): HostNode => {
     const found = nodes.get(id)
     if (found === undefined) throw new Error(`no node ${id}`)
@@ -162,11 +160,12 @@ t.test('without a quorum nothing runs, and with one it does again', async (t) =>
 })
 
 t.test('a copy that is started by hand is stopped, and the other runs on', async (t) => {
-  const { ids, runsOn, node, running } = await hosts(t)
+  const { ids, tooMany, runsOn, node, running } = await hosts(t)
   const first = await runsOn('it runs', () => true)
   const other = ids.find((id) => id !== first) ?? ''
-  node(other).host.put({ id: `${other}1`, status: 'running' })
+  await node(other).host.docker.ask(`POST /containers/${other}1/start`)
   await until(() => running().join() === first, { why: 'it is stopped' })
+  t.not(tooMany.splice(0).length, 0, 'the observer has seen both')
   t.same(
     node(first).host.calls.filter((call) => call.startsWith('stop')),
     [],
@@ -178,28 +177,28 @@ t.test('a restart stops nothing, and the guard stops the copy of an agent that t
   const first = await runsOn('it runs', () => true)
   const { host } = node(first)
   t.same(
-    ids.filter((id) => node(id).host.hasGuard),
+    ids.filter((id) => node(id).host.guardName !== null),
     [first],
     'only the holder has a guard',
   )
   await node(first).stop(true)
   await run(first, host)
   await runsOn('it is back', (id) => id === first)
-  t.same([host.calls, host.enforced], [[`start ${first}1`], []])
+  t.same([host.calls, host.local.events.includes(`die ${first}1`)], [[`start ${first}1`], false])
   await node(first).runner.detach()
   cluster.network.partition(
     [first],
     ids.filter((id) => id !== first),
   )
   await runsOn('it runs elsewhere', (id) => id !== first)
-  t.equal(host.enforced.length, 1)
+  t.same([host.calls, host.running()], [[`start ${first}1`], []], 'not the agent has stopped it')
   t.same(tooMany, [])
 })
 
 t.test('a host that can have no guard runs its copy, says so, and hands it over at a restart', async (t) => {
-  const { tooMany, runsOn, node } = await hosts(t, {}, TIMES.settleMs, new Error('the proxy refuses'))
+  const { tooMany, runsOn, node } = await hosts(t, {}, TIMES.settleMs, 'the proxy refuses')
   const first = await runsOn('it runs', () => true)
-  t.equal(node(first).guard.problem, 'the proxy refuses')
+  t.match(node(first).guard.problem, /the proxy refuses$/)
   await node(first).stop(true)
   t.same(node(first).host.running(), [])
   await runsOn('it has moved', (id) => id !== first)

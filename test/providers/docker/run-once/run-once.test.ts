@@ -1,5 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises'
-import t, { type Test } from 'tap'
+import type { Test } from 'tap'
 import { DockerError } from '../../../../providers/docker/errors.ts'
 import {
   DockerRunOnce,
@@ -8,11 +7,14 @@ import {
 } from '../../../../providers/docker/run-once/run-once.ts'
 import { memoryLog } from '../../../discovery/health/fixtures.ts'
 import { FakeTimers } from '../../../fake-timers.ts'
-import { RunOnceHost } from './run-once-host.ts'
+import { CHECKED } from '../../../world/local-engine.ts'
+import { t } from '../../../world/tap.ts'
+import { JobHost, settle } from './job-host.ts'
 
-async function settle(): Promise<void> {
-  for (let i = 0; i < 20; i++) await turn()
-}
+const START = /^POST .*start$/
+const STOP = /^POST .*stop$/
+const INSPECTION = /^GET \/containers\/\w+\/json/
+const ALWAYS = { HostConfig: { RestartPolicy: { Name: 'always' } } }
 
 /** Leases that a test hands out. */
 class Leases implements RunOnceLeases {
@@ -66,21 +68,31 @@ class Leases implements RunOnceLeases {
   }
 }
 
+/** Holds up the matching calls to the engine. Returns the function that lets them go on. */
+function hold({ docker }: JobHost, pattern: RegExp): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  docker.before(pattern, () => promise)
+  return resolve
+}
+
+/** Starts the code under test with a clock of its own, so that its times can be checked to the millisecond. */
 async function runner(
   t: Test,
-  prepare: (host: RunOnceHost, leases: Leases) => void = () => {},
-  ownContainer = '',
+  prepare: (host: JobHost, leases: Leases) => unknown,
+  { node = 'n1', own = '' } = {},
 ) {
-  const host = new RunOnceHost()
+  const host = await JobHost.start(node)
   const leases = new Leases()
   const timers = new FakeTimers()
   const events: string[] = []
-  prepare(host, leases)
+  await prepare(host, leases)
+  await settle()
+  const ownContainer = own && host.docker.container(own).id.slice(0, 12)
   const made = new DockerRunOnce(
     { ownContainer },
     {
       source: host.source,
-      engine: host,
+      engine: host.engine,
       leases,
       timers,
       log: memoryLog().log,
@@ -90,13 +102,7 @@ async function runner(
   )
   await made.start()
   await settle()
-  t.teardown(async () => {
-    const stopped = made.stop()
-    timers.advance(6_000)
-    await settle()
-    timers.advance(1_000)
-    await stopped
-  })
+  t.teardown(() => made.detach())
   return {
     host,
     leases,
@@ -117,8 +123,17 @@ async function runner(
   }
 }
 
+function standingBy(host: JobHost): Promise<void> {
+  return host.create('a')
+}
+
+function holding(host: JobHost, leases: Leases, definition = {}): Promise<void> {
+  leases.own.add('job')
+  return host.run('a', definition)
+}
+
 t.test('nothing is started before the lease is held, and once when it is', async (t) => {
-  const { host, leases, lease, events, pass, made } = await runner(t, (host) => host.put({ id: 'a' }))
+  const { host, leases, lease, events, pass, made } = await runner(t, standingBy)
   await pass(60_000)
   t.same(host.calls, [])
   t.same(leases.claimed, ['job'], 'but it says that it could')
@@ -131,24 +146,23 @@ t.test('nothing is started before the lease is held, and once when it is', async
 })
 
 t.test('a start that is not seen yet is not made again, and a stop neither', async (t) => {
-  const { host, lease, pass } = await runner(t, (host) => host.put({ id: 'a' }))
-  host.isBlind = true
+  const { host, lease, pass } = await runner(t, standingBy)
+  const see = hold(host, INSPECTION)
   await lease(true)
   await pass(4_000)
   t.same(host.calls, ['start a'])
-  host.isBlind = false
-  host.look()
+  see()
   await pass(60_000)
   t.same(host.calls, ['start a'])
-  host.isBlind = true
+  hold(host, INSPECTION)
   await lease(false)
   await pass(60_000)
   t.same(host.calls, ['start a', 'stop a 10'])
 })
 
 t.test('what was started runs, however late that is seen', async (t) => {
-  const { host, leases, lease, pass } = await runner(t, (host) => host.put({ id: 'a' }))
-  host.isBlind = true
+  const { host, leases, lease, pass } = await runner(t, standingBy)
+  const see = hold(host, INSPECTION)
   await lease(true)
   await pass(60_000)
   t.same([host.calls, leases.released], [['start a'], []])
@@ -156,8 +170,9 @@ t.test('what was started runs, however late that is seen', async (t) => {
   t.same(host.calls, ['start a', 'stop a 10'], 'and is stopped without the lease')
   await lease(true)
   t.same(host.running(), ['a'])
-  host.isBlind = false
-  host.put({ id: 'a', status: 'exited' })
+  see()
+  await settle()
+  await host.local.end('a')
   await pass(5_000)
   t.same(leases.released, ['job'], 'what is seen after the start counts')
 })
@@ -165,34 +180,26 @@ t.test('what was started runs, however late that is seen', async (t) => {
 t.test(
   'a container the engine started is stopped without the lease, and taken as it is with it',
   async (t) => {
-    const { host, lease } = await runner(t, (host) =>
-      host.put({ id: 'a', status: 'running', policy: 'always' }),
-    )
-    await settle()
+    const { host, lease } = await runner(t, (host) => host.run('a', ALWAYS))
     t.same(host.calls, ['stop a 10'])
     await lease(true)
     t.same(host.calls, ['stop a 10', 'start a'])
-    const other = await runner(t, (host, leases) => {
-      leases.own.add('job')
-      host.put({ id: 'a', status: 'running' })
-    })
+    const other = await runner(t, holding, { node: 'n2' })
     t.same(other.host.calls, [])
   },
 )
 
 t.test('an agent that has just started waits until it knows, but not for long', async (t) => {
-  const { host, leases, pass } = await runner(t, (host, leases) => {
+  const uninformed = (host: JobHost, leases: Leases) => {
     leases.known = false
-    host.put({ id: 'a', status: 'running' })
-  })
+    return host.run('a')
+  }
+  const { host, leases, pass } = await runner(t, uninformed)
   await pass(9_999)
   t.same(host.calls, [])
   await pass(1)
   t.same(host.calls, ['stop a 10'])
-  const second = await runner(t, (host, leases) => {
-    leases.known = false
-    host.put({ id: 'a', status: 'running' })
-  })
+  const second = await runner(t, uninformed, { node: 'n2' })
   second.leases.known = true
   await second.lease(true)
   await second.pass(60_000)
@@ -201,10 +208,7 @@ t.test('an agent that has just started waits until it knows, but not for long', 
 })
 
 t.test('when the lease cannot be confirmed the copy is stopped, with the time there is', async (t) => {
-  const { host, lease, events } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
+  const { host, lease, events } = await runner(t, holding)
   await lease(false)
   t.same(host.calls, ['stop a 10'])
   t.same(host.running(), [])
@@ -213,11 +217,8 @@ t.test('when the lease cannot be confirmed the copy is stopped, with the time th
 })
 
 t.test('a stop that takes its own time is made short when the lease goes', async (t) => {
-  const { host, leases, lease } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  host.hold = new Promise(() => {})
+  const { host, leases, lease } = await runner(t, holding)
+  hold(host, STOP)
   leases.keep = false
   await lease(true)
   t.same(host.calls, ['stop a own'])
@@ -227,10 +228,7 @@ t.test('a stop that takes its own time is made short when the lease goes', async
 })
 
 t.test('a cordon: stopped, given back, and not started again', async (t) => {
-  const { host, leases, lease, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
+  const { host, leases, lease, pass } = await runner(t, holding)
   leases.keep = false
   await lease(true)
   t.same(host.calls, ['stop a own'])
@@ -240,28 +238,21 @@ t.test('a cordon: stopped, given back, and not started again', async (t) => {
 })
 
 t.test('a cordon that is lifted while the copy ends: it is started again at once', async (t) => {
-  const { host, leases, lease } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  const ended = Promise.withResolvers<void>()
-  host.hold = ended.promise
+  const { host, leases, lease } = await runner(t, holding)
+  const end = hold(host, STOP)
   leases.keep = false
   await lease(true)
   leases.keep = true
   await lease(true)
-  ended.resolve()
+  end()
   await settle()
   t.same(host.calls, ['stop a own', 'start a'])
   t.same(leases.released, [])
 })
 
 t.test('a copy that ended is left to other hosts, for longer each time', async (t) => {
-  const { host, leases, lease, pass, events } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  host.put({ id: 'a', status: 'exited', exitCode: 1 })
+  const { host, leases, lease, pass, events } = await runner(t, holding)
+  await host.local.end('a', 1)
   await pass(4_999)
   t.same(leases.released, [], 'it may be made anew')
   await pass(1)
@@ -274,7 +265,7 @@ t.test('a copy that ended is left to other hosts, for longer each time', async (
   t.equal(leases.claimed.at(-1), 'job')
   await lease(true)
   t.same(host.calls, ['start a'])
-  host.put({ id: 'a', status: 'exited' })
+  await host.local.end('a')
   await pass(5_000)
   await pass(19_999)
   t.equal(leases.claimed.at(-1), '')
@@ -283,24 +274,23 @@ t.test('a copy that ended is left to other hosts, for longer each time', async (
 })
 
 t.test('a container that is made anew or started again at once has not failed', async (t) => {
-  const { host, leases, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  host.remove('a')
+  const { host, leases, pass } = await runner(t, holding)
+  await host.docker.ask('DELETE /containers/a?force=1')
+  await settle()
   await pass(3_000)
-  host.put({ id: 'b', status: 'running' })
+  await host.run('b')
+  await settle()
   await pass(60_000)
   t.same([host.calls, leases.released], [[], []])
 })
 
 t.test('a start that the engine refuses gives the lease back', async (t) => {
-  const { host, leases, lease, events, pass } = await runner(t, (host) => host.put({ id: 'a' }))
-  host.startError = new Error('port is already allocated')
+  const { host, leases, lease, events, pass } = await runner(t, standingBy)
+  const mend = host.docker.fail(START, 'port is already allocated')
   await lease(true)
   t.same(leases.released, ['job'])
-  t.same(events, ['run-once-failed all: a could not be started: port is already allocated'])
-  host.startError = null
+  t.match(events, [/^run-once-failed all: a could not be started: .*port is already allocated$/])
+  mend()
   await pass(10_000)
   await lease(true)
   t.same(host.running(), ['a'])
@@ -308,15 +298,15 @@ t.test('a start that the engine refuses gives the lease back', async (t) => {
 
 t.test('a start that may be made yet is stopped before the lease is given back', async (t) => {
   for (const code of ['DKR_TIMEOUT', 'DKR_UNREACHABLE'] as const) {
-    const { host, leases, lease, pass, events } = await runner(t, (host) => host.put({ id: 'a' }))
-    host.startError = new DockerError(code, 'it does not answer')
-    host.stopError = new Error('not now')
+    const { host, leases, lease, pass, events } = await runner(t, standingBy, { node: code })
+    host.local.engine.start = () => Promise.reject(new DockerError(code, 'it does not answer'))
+    const mend = host.docker.fail(STOP)
     await lease(true)
     t.same([host.calls, leases.released], [['start a', 'stop a own'], []])
-    host.put({ id: 'a', status: 'running' })
+    await host.docker.ask('POST /containers/a/start')
     await pass(999)
     t.same(leases.released, [], 'the engine has started it meanwhile')
-    host.stopError = null
+    mend()
     await pass(1)
     t.same([host.running(), leases.released], [[], ['job']])
     t.equal(events.at(-1), 'run-once-failed all: a could not be started: it does not answer')
@@ -324,19 +314,16 @@ t.test('a start that may be made yet is stopped before the lease is given back',
 })
 
 t.test('a start that is cut short as the lease goes is undone', async (t) => {
-  const { host, lease } = await runner(t, (host) => host.put({ id: 'a' }))
-  host.hold = new Promise(() => {})
+  const { host, lease } = await runner(t, standingBy)
+  hold(host, START)
   await lease(true)
   await lease(false)
   t.same(host.calls, ['start a', 'stop a 10'])
 })
 
 t.test('the stop when the lease goes does not wait for earlier ones that failed', async (t) => {
-  const { host, leases, lease, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  host.stopError = new Error('not now')
+  const { host, leases, lease, pass } = await runner(t, holding)
+  host.docker.fail(STOP)
   leases.keep = false
   await lease(true)
   for (const ms of [1_000, 2_000, 4_000, 8_000, 16_000]) await pass(ms)
@@ -348,11 +335,8 @@ t.test('the stop when the lease goes does not wait for earlier ones that failed'
 })
 
 t.test('a stop that fails is made again, ever more rarely, and told once', async (t) => {
-  const { host, lease, events, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  host.stopError = new Error('did not receive an exit event')
+  const { host, lease, events, pass } = await runner(t, holding)
+  const mend = host.docker.fail(STOP, 'did not receive an exit event')
   await lease(false)
   const after: number[] = []
   for (const ms of [999, 1, 1_999, 1, 3_999, 1]) {
@@ -360,30 +344,28 @@ t.test('a stop that fails is made again, ever more rarely, and told once', async
     after.push(host.calls.length)
   }
   t.same(after, [1, 2, 2, 3, 3, 4])
-  t.same(events, ['run-once-failed a: it could not be stopped: did not receive an exit event'])
-  host.stopError = null
+  t.match(events, [/^run-once-failed a: it could not be stopped: .*did not receive an exit event$/])
+  mend()
   await pass(30_000)
   t.same(host.running(), [])
 })
 
 t.test('of two containers on one host one runs', async (t) => {
-  const { host, leases, lease } = await runner(t, (host) => {
-    host.put({ id: 'b' })
-    host.put({ id: 'a' })
-  })
+  const { host, leases, lease } = await runner(t, (host) => host.create('b').then(() => host.create('a')))
   await lease(true)
   t.same(host.running(), ['a'])
-  host.put({ id: 'b', status: 'running' })
+  await host.docker.ask('POST /containers/b/start')
   await settle()
   t.same(host.running(), ['a'], 'the one that has the lease stays')
   t.same(leases.released, [])
 })
 
 t.test('an unhealthy copy moves, unless nobody else could run it', async (t) => {
-  const { host, leases, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
+  const { host, leases, pass } = await runner(t, async (host, leases) => {
     leases.others = false
-    host.put({ id: 'a', status: 'running', health: 'unhealthy' })
+    host.local.check.code = 1
+    await holding(host, leases, CHECKED)
+    await host.local.next('health_status: unhealthy')
   })
   await pass(60_000)
   t.same(host.calls, [])
@@ -395,24 +377,18 @@ t.test('an unhealthy copy moves, unless nobody else could run it', async (t) => 
 })
 
 t.test('a copy the engine restarts again and again moves', async (t) => {
-  const { host, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'restarting', restartCount: 2, policy: 'always' })
-  })
-  await pass(60_000)
+  const { host, pass } = await runner(t, (host, leases) => holding(host, leases, ALWAYS))
+  for (let ends = 0; ends < 2; ends++) await host.local.end('a').then(() => pass(60_000))
   t.same(host.calls, [], 'what it does by itself is left to it')
-  host.put({ id: 'a', status: 'restarting', restartCount: 3 })
+  await host.local.end('a')
   await settle()
   t.same(host.calls, ['stop a own'])
 })
 
 t.test('what ran well for ten minutes had not failed before', async (t) => {
-  const { host, leases, lease, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
+  const { host, leases, lease, pass } = await runner(t, holding)
   const fail = async () => {
-    host.put({ id: 'a', status: 'exited' })
+    await host.local.end('a')
     await pass(5_000)
   }
   await fail()
@@ -426,22 +402,18 @@ t.test('what ran well for ten minutes had not failed before', async (t) => {
 })
 
 t.test('while the engine is away nothing is given up', async (t) => {
-  const { host, leases, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  host.connected = false
+  const { host, leases, pass } = await runner(t, holding)
+  host.docker.fail(/^/)
+  host.docker.crash()
+  await settle()
   leases.keep = false
-  host.look()
+  leases.tell()
   await pass(600_000)
   t.same([host.calls, leases.released], [[], []])
 })
 
 t.test('an agent that ends stops its copy and gives the lease back', async (t) => {
-  const { host, leases, made } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
+  const { host, leases, made } = await runner(t, holding)
   await Promise.all([made.stop(), made.stop()])
   t.same(host.calls, ['stop a own'])
   t.same(leases.released, ['job'])
@@ -449,11 +421,8 @@ t.test('an agent that ends stops its copy and gives the lease back', async (t) =
 })
 
 t.test('an agent that ends does not wait for ever, and keeps the lease of what may still run', async (t) => {
-  const { host, leases, made, timers } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  host.hold = new Promise(() => {})
+  const { host, leases, made, timers } = await runner(t, holding)
+  hold(host, STOP)
   const stopped = made.stop()
   await settle()
   timers.advance(5_999)
@@ -474,22 +443,21 @@ t.test('a lease of a run before is given back if its container is gone', async (
 })
 
 t.test('the container the agent itself runs in is never touched', async (t) => {
-  const id = '0123456789abcdef'
-  const { host, pass } = await runner(t, (host) => host.put({ id, status: 'running' }), id.slice(0, 12))
+  const { host, pass } = await runner(t, (host) => host.run('a'), { own: 'a' })
   await pass(60_000)
   t.same(host.calls, [])
 })
 
 t.test('a stop that outlasts its request is not signalled again, unless the lease goes', async (t) => {
-  const { host, leases, lease, pass } = await runner(t, (host, leases) => {
-    leases.own.add('job')
-    host.put({ id: 'a', status: 'running' })
-  })
-  host.stopError = new DockerError('DKR_TIMEOUT', 'it does not answer')
+  const { host, leases, lease, pass } = await runner(t, (host, leases) =>
+    holding(host, leases, { HostConfig: { Init: false } }),
+  )
+  host.local.engine.stop = async () => {
+    await host.docker.ask('POST /containers/a/kill?signal=TERM')
+    throw new DockerError('DKR_TIMEOUT', 'it does not answer')
+  }
   leases.keep = false
   await lease(true)
-  host.isStopping = true
-  host.look()
   await pass(60_000)
   t.same([host.calls, leases.released], [['stop a own'], []])
   await lease(false)

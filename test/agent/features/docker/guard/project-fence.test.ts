@@ -6,7 +6,7 @@ import { projectLeaseHolder } from '../../../../../providers/guard/fence.ts'
 import { type LeaseTiming, PROJECT_TIMING } from '../../../../../providers/guard/timing.ts'
 import { systemClock } from '../../../../../runtime/clock.ts'
 import { silent, TestCluster } from '../../../../consensus/cluster.ts'
-import { GuardedHost } from '../../../../providers/guard/guarded-host.ts'
+import { JobHost } from '../../../../providers/docker/run-once/job-host.ts'
 import { reportAtEnd, safety } from '../../../../safety.ts'
 import { until } from '../../../../until.ts'
 import { t } from '../../../../world/tap.ts'
@@ -27,15 +27,14 @@ const SHOP = new Set(['shop'])
 async function site(t: Test, options: { tickMs?: number } = {}) {
   const cluster = new TestCluster()
   const ids = await cluster.found(3, options)
-  const hosts = new Map(ids.map((id) => [id, new GuardedHost()]))
-  const host = (id: string) => hosts.get(id) as GuardedHost
+  const hosts = new Map(await Promise.all(ids.map(async (id) => [id, await JobHost.start(id)] as const)))
+  const host = (id: string) => hosts.get(id) as JobHost
   const stops: (() => Promise<void>)[] = []
   const twice: string[] = []
   reportAtEnd(t, 'one copy runs', () => twice)
   t.teardown(async () => {
     cluster.network.heal()
     await Promise.all(stops.map((stop) => stop()))
-    await Promise.all([...hosts.values()].map((each) => each.close()))
     await cluster.close()
   })
   /** One run of an agent that wants the shop. */
@@ -62,10 +61,17 @@ async function site(t: Test, options: { tickMs?: number } = {}) {
     fence.claim(SHOP)
     const stands = (standing: string) =>
       until(() => fence.standing('shop') === standing, { why: () => [standing, fence.note('shop')] })
-    const run = async () => {
+    const run = async (more = {}) => {
       await stands('may-run')
       twice.push(...ids.filter((other) => other !== id && host(other).running().length > 0))
-      host(id).put({ id: 'web', status: 'running', labels: fence.labels('shop') })
+      await host(id).run('web', { Labels: fence.labels('shop'), ...more })
+      await until(() =>
+        host(id)
+          .source.fates()
+          .some(
+            ({ translation: { container } }) => container.name === 'web' && container.state === 'running',
+          ),
+      )
     }
     return { fence, stop, stands, run, skip: (ms: number) => (aheadMs += ms) }
   }
@@ -88,7 +94,7 @@ t.test('an absence outlasts the lease, and ends with the return', async (t) => {
   const seen = new Set([second.fence.standing('shop')])
   second.fence.onChange(() => seen.add(second.fence.standing('shop')))
   await second.stands('may-run')
-  t.same([seen.has('must-stop'), host('a').enforced], [false, []], 'nothing was stopped')
+  t.same([seen.has('must-stop'), host('a').running()], [false, ['web']], 'nothing was stopped')
 
   cluster.network.partition(['a'], ['b', 'c'])
   await second.stands('must-stop')
@@ -135,19 +141,19 @@ t.test(
     const stopped = stop(false)
     await stands('must-stop')
     t.equal(await holder(), 'a', 'not before the copy has ended')
-    host('a').put({ id: 'web', status: 'exited' })
+    await host('a').local.end('web')
     fence.release('shop')
     await stopped
-    t.same([await holder(), host('a').hasGuard], [null, false])
+    t.same([await holder(), host('a').guardName], [null, null])
   },
 )
 
 t.test('a copy that the engine stops at a shutdown keeps its lease for its whole stop timeout', async (t) => {
   const { cluster, host, agent } = await site(t)
   const { run, stop } = await agent('a')
-  await run()
-  host('a').put({ id: 'web', status: 'running', stopTimeout: 60 })
-  await host('a').killGuard()
+  await run({ StopTimeout: 60 })
+  host('a').refuseGuards('the engine shuts down')
+  await host('a').removeGuard()
   await stop(false)
   const { view } = await cluster.client('b').read('default')
   const session = view.session(view.kvGet('constellation/lease/project/shop')?.session ?? '')
@@ -156,15 +162,17 @@ t.test('a copy that the engine stops at a shutdown keeps its lease for its whole
 
 t.test('without a guard nothing starts, and a copy whose guard cannot be replaced must stop', async (t) => {
   const { host, agent, holder } = await site(t)
-  host('a').refusal = new Error('the disk is full')
+  const mend = host('a').refuseGuards('the disk is full')
   const { fence, run, stands, skip } = await agent('a')
-  await until(() => fence.note('shop') === 'this host has no guard: the disk is full', { why: 'it says why' })
+  await until(() => /^this host has no guard: .*the disk is full$/.test(fence.note('shop')), {
+    why: 'it says why',
+  })
   await stands('must-stop')
   t.equal(await holder(), null)
-  host('a').refusal = null
+  mend()
   await run()
-  host('a').refusal = new Error('the disk is full')
-  await host('a').killGuard()
+  host('a').refuseGuards('the disk is full')
+  await host('a').removeGuard()
   await stands('unknown')
   skip(30_000)
   await stands('must-stop')
@@ -199,9 +207,8 @@ for (const [what, before, after] of [
     async (t) => {
       // With short ticks, a leader takes each stall of 100 ms for a pause, and gives the session its full time again.
       const { cluster, host, agent, twice } = await site(t, { tickMs: REPLICA_DEFAULTS.tickMs })
-      host('a').ignoresStop = true
       const first = await agent('a', cluster.client('a'), before)
-      await first.run()
+      await first.run({ HostConfig: { Init: false } })
       await first.stop()
       const second = await agent('a', cluster.client('a'), after)
       await second.stands('may-run')
@@ -212,7 +219,7 @@ for (const [what, before, after] of [
         { expiresAfterMs: after.ttlMs, lockDelayMs: after.lockDelayMs },
         safety('the session has the times that the guard counts on'),
       )
-      t.same(host('a').enforced, [])
+      t.same(host('a').running(), ['web'])
 
       const other = await agent('b', cluster.client('b'), before)
       cluster.network.partition(['a'], ['b', 'c'])
@@ -221,7 +228,11 @@ for (const [what, before, after] of [
         why: 'the lease moves',
       })
       await other.run()
-      t.same([twice, host('a').enforced], [[], ['kill web']], safety('the guard has killed the copy'))
+      t.same(
+        [twice, host('a').docker.container('web').exitCode],
+        [[], 137],
+        safety('the guard has killed the copy'),
+      )
     },
   )
 
