@@ -8,7 +8,7 @@ import { LocalRecord } from '../../discovery/catalog/local-record.ts'
 import { CatalogStore } from '../../discovery/catalog/store.ts'
 import { CheckRunner } from '../../discovery/health/runner.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import { FakeMembership } from '../agent/http/fake-discovery.ts'
+import { ThreeMembers } from '../agent/http/fake-discovery.ts'
 import { type Harness, harness, listen } from '../agent/http/harness.ts'
 import { TestCluster } from '../consensus/cluster.ts'
 import { FakeTimers } from '../fake-timers.ts'
@@ -75,7 +75,7 @@ export class Subject {
     await cluster.add(NODE, { expect: 1, clock })
     await cluster.leader()
     const local = new LocalRecord({ dataDir: folder }, { log })
-    const membership = new FakeMembership()
+    const membership = new ThreeMembers()
     const store = new CatalogStore({ membership, log })
     await local.open({ id: NODE, name: 'n1', address: '10.0.0.1', meta: { zone: 'a' }, incarnation: 1 })
     local.onChange((record) => store.put(record, 0))

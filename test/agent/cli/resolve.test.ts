@@ -3,11 +3,11 @@ import t, { type Test } from 'tap'
 import { ApiClient } from '../../../agent/cli/api-client.ts'
 import { findDnsServer } from '../../../agent/cli/resolve/find-server.ts'
 import { DnsServer } from '../../../discovery/dns/server.ts'
-import { FakeCatalog } from '../../discovery/dns/fixtures.ts'
+import { CatalogOfNodes } from '../../discovery/dns/fixtures.ts'
 import { harness, listen } from '../http/harness.ts'
 import { inProcess, stubAgent } from './run.ts'
 
-const catalog = new FakeCatalog([
+const catalog = new CatalogOfNodes([
   {
     name: 'n1',
     address: '10.0.0.1',

@@ -14,7 +14,8 @@ import type {
 import type { CheckDefinition, HealthRunner } from '../../../discovery/health/types.ts'
 import { type Coordinate, distanceS } from '../../../discovery/membership/core/coordinate.ts'
 import { MembershipError } from '../../../discovery/membership/errors.ts'
-import type { Member, Membership } from '../../../discovery/membership/types.ts'
+import type { Member } from '../../../discovery/membership/types.ts'
+import { FakeMembership } from '../../discovery/catalog/fixtures.ts'
 import { DerivedCatalog } from '../../discovery/derived-catalog.ts'
 
 const SEVERITY: Readonly<Record<CheckStatus, number>> = { passing: 0, warning: 1, critical: 2 }
@@ -253,61 +254,38 @@ export class FakeHealth implements HealthRunner {
 }
 
 /** Two members, one of them failed, and a third that left. */
-export class FakeMembership implements Membership {
-  readonly #members: Member[] = [
-    member('peer-1', 'n1', '10.0.0.1:7946', 'alive'),
-    member('peer-2', 'n2', '[fd00::2]:7946', 'failed'),
-    member('peer-3', 'n3', '10.0.0.3:7946', 'left'),
-  ]
+export class ThreeMembers extends FakeMembership {
+  /** The calls of `forceLeave`, in order. */
+  readonly forced: string[] = []
+  /** Coordinates of the members. They have none until a test sets one. */
+  readonly places = new Map<string, Coordinate>()
+
+  constructor() {
+    super('peer-1', { incarnation: 4 })
+    this.set('peer-1', { name: 'n1', address: '10.0.0.1:7946', meta: { http: '10.0.0.1:8500' } })
+    this.set('peer-2', { name: 'n2', address: '[fd00::2]:7946', status: 'failed', incarnation: 4 })
+    this.set('peer-3', { name: 'n3', address: '10.0.0.3:7946', status: 'left', incarnation: 4 })
+  }
 
   /** Adds a living member with this meta. */
   add(id: string, name: string, meta: Member['meta']): void {
-    this.#members.push({ ...member(id, name, `10.0.0.9:7946`, 'alive'), meta })
+    this.set(id, { name, meta, address: '10.0.0.9:7946', incarnation: 4 })
   }
 
-  async start(): Promise<void> {}
-  async stop(): Promise<void> {}
-  async leave(): Promise<void> {}
-  members(): readonly Member[] {
-    return this.#members
-  }
-  get(id: string): Member | undefined {
-    return this.#members.find((each) => each.id === id)
-  }
-  local(): Member {
-    return member('peer-1', 'n1', '10.0.0.1:7946', 'alive')
-  }
-  seeds(): readonly [] {
-    return []
-  }
-
-  setMeta(): void {}
-  /** The calls, in order. */
-  readonly forced: string[] = []
-  forceLeave(member: string, { prune = false } = {}): void {
-    const known = this.#members.find(({ id, name }) => id === member || name === member)
+  override forceLeave(member: string, { prune = false } = {}): void {
+    const known = this.members().find(({ id, name }) => id === member || name === member)
     if (!known) throw new MembershipError('MBR_UNKNOWN_MEMBER', `no member is ${member}`)
     if (known.status === 'alive') throw new MembershipError('MBR_MEMBER_LIVES', `${member} is alive`)
     this.forced.push(prune ? `${member} prune` : member)
   }
-  /** Coordinates of the members. They have none until a test sets one. */
-  readonly places = new Map<string, Coordinate>()
-  coordinate(id: string): Coordinate | null {
+
+  override coordinate(id: string): Coordinate | null {
     return this.places.get(id) ?? null
   }
-  via(): null {
-    return null
-  }
-  rttMs(a: string, b: string): number | null {
+
+  override rttMs(a: string, b: string): number | null {
     const [from, to] = [this.places.get(a), this.places.get(b)]
     if (!from || !to) return null
     return a === b ? 0 : distanceS(from, to) * 1000
   }
-  onChange(): () => void {
-    return () => {}
-  }
-}
-
-function member(id: string, name: string, address: string, status: Member['status']): Member {
-  return { id, name, address, status, incarnation: 4, meta: id === 'peer-1' ? { http: '10.0.0.1:8500' } : {} }
 }

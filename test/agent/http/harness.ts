@@ -75,7 +75,7 @@ import { syncOver } from '../features/sources/sync/fixtures.ts'
 import { addLoginRoutesOver } from '../features/traefik/login-routes.ts'
 import { loadConfig, TABLES } from '../tables.ts'
 import { FakeConsensus } from './fake-consensus.ts'
-import { FakeCatalog, FakeHealth, FakeMembership } from './fake-discovery.ts'
+import { FakeCatalog, FakeHealth, ThreeMembers } from './fake-discovery.ts'
 import { FakeKeyring } from './fake-keyring.ts'
 
 const NO_KEYS = { ring: null, keys: () => [], onChange: () => () => {}, beforeRemoval: () => () => {} }
@@ -300,7 +300,7 @@ export function harness(
     { node: 'n1', dataDir, isRequired: false, joins: false },
     {
       client: overrides.consensus ?? consensus,
-      membership: new FakeMembership(),
+      membership: new ThreeMembers(),
       log: pino({ level: 'silent' }),
       wall: Date.now,
     },
@@ -323,7 +323,7 @@ export function harness(
           wall: () => Date.UTC(2026, 10, 21),
         },
       ),
-      membership: new FakeMembership(),
+      membership: new ThreeMembers(),
       catalog,
       local: catalog,
       externalNodes: { settled: async () => {} },
@@ -333,7 +333,7 @@ export function harness(
         settings: new NodeSettings(DEFAULTS, {}, { log: pino({ level: 'silent' }) }),
         client: consensus,
         reports: new NodeReports({ mesh }),
-        membership: new FakeMembership(),
+        membership: new ThreeMembers(),
         wall: () => 0,
       }),
       keyring: new FakeKeyring(),

@@ -6,6 +6,7 @@ import {
 } from '../../../discovery/catalog/codec.ts'
 import { EntrySeals, type SealedNodeRecord, sealRecord } from '../../../discovery/catalog/sealed-record.ts'
 import type { HealthCheck, NodeRecord, ServiceInstance } from '../../../discovery/catalog/types.ts'
+import type { Coordinate } from '../../../discovery/membership/core/coordinate.ts'
 import type { Member, MemberMeta, Membership } from '../../../discovery/membership/types.ts'
 import { FakeNetwork } from '../fake-mesh.ts'
 
@@ -156,11 +157,11 @@ export class FakeMembership implements Membership {
     return null
   }
 
-  rttMs(): null {
+  rttMs(_a: string, _b: string): number | null {
     return null
   }
 
-  coordinate(): null {
+  coordinate(_id: string): Coordinate | null {
     return null
   }
 

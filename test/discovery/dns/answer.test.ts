@@ -4,9 +4,9 @@ import { DnsView, type Zone } from '../../../discovery/dns/answer.ts'
 import type { ResourceRecord } from '../../../discovery/dns/records.ts'
 import { reverseAddress, reverseName } from '../../../discovery/dns/reverse.ts'
 import { fc } from '../../fast-check.ts'
-import { FakeCatalog } from './fixtures.ts'
+import { CatalogOfNodes } from './fixtures.ts'
 
-const catalog = new FakeCatalog([
+const catalog = new CatalogOfNodes([
   {
     name: 'n1',
     address: '10.0.0.1',
@@ -271,7 +271,7 @@ t.test('short names, under the domain of the configuration only', (t) => {
 })
 
 t.test('a service whose name has dots', (t) => {
-  const dotted = new FakeCatalog([
+  const dotted = new CatalogOfNodes([
     { name: 'n1', address: '10.0.0.1', services: [{ name: 'api.v2', tags: ['a.b'] }] },
   ])
   const view = new DnsView(dotted, zone, () => 0)
@@ -283,7 +283,7 @@ t.test('a service whose name has dots', (t) => {
 })
 
 t.test('services whose names differ in case only are one name', (t) => {
-  const spelt = new FakeCatalog([
+  const spelt = new CatalogOfNodes([
     { name: 'n1', address: '10.0.0.1', services: [{ name: 'Case', tags: ['a'] }] },
     { name: 'n2', address: '10.0.0.2', services: [{ name: 'case', tags: ['A', 'b'] }] },
     { name: 'n3', address: '10.0.0.3', services: [{ name: 'CASE', status: 'critical' }] },
@@ -331,7 +331,7 @@ t.test('name servers', (t) => {
 })
 
 t.test('only agents with an IP address are name servers', (t) => {
-  const nodes = new FakeCatalog([
+  const nodes = new CatalogOfNodes([
     { name: 'a-printer', address: '10.0.0.8', declared: true },
     { name: 'b', address: 'b.example.net' },
     { name: 'c', address: '10.0.0.3' },
@@ -377,7 +377,7 @@ t.test('at most so many addresses, others each time', (t) => {
 })
 
 t.test('an alias is followed while it leads to names of the zone', (t) => {
-  const aliased = new FakeCatalog([
+  const aliased = new CatalogOfNodes([
     {
       name: 'n1',
       address: '10.0.0.1',
@@ -413,7 +413,7 @@ t.test('an alias is followed while it leads to names of the zone', (t) => {
 
 t.test('a node whose address is a name: an alias, and beside it nothing', (t) => {
   const view = new DnsView(
-    new FakeCatalog([{ name: 'ext', address: 'db.example.net', meta: { zone: 'a' } }]),
+    new CatalogOfNodes([{ name: 'ext', address: 'db.example.net', meta: { zone: 'a' } }]),
     zone,
     () => 0,
   )
@@ -426,7 +426,7 @@ t.test('a node whose address is a name: an alias, and beside it nothing', (t) =>
 })
 
 t.test('SRV: the addresses of a target that is a name of the zone come along', (t) => {
-  const aliased = new FakeCatalog([
+  const aliased = new CatalogOfNodes([
     {
       name: 'n1',
       address: '10.0.0.1',
@@ -473,7 +473,7 @@ t.test('what was registered as an address and is none is in no answer', (t) => {
         address: `10.0.0.${i}`,
         services: [service],
       }))
-      return new DnsView(new FakeCatalog(nodes), zone, () => 0)
+      return new DnsView(new CatalogOfNodes(nodes), zone, () => 0)
     }
     for (const type of ['A', 'AAAA', 'CNAME', 'SRV', 'ANY']) {
       const question = { name: 'odd.service.consul', type, class: 1 }
@@ -485,7 +485,7 @@ t.test('what was registered as an address and is none is in no answer', (t) => {
     const six = both.answer({ name: 'odd.service.consul', type: 'AAAA', class: 1 })
     t.match(six.answers, [{ data: 'fd00::7' }], 'the other copy is')
     t.equal(both.answer({ name: 'odd.service.consul', type: 'SRV', class: 1 }).answers.length, 1)
-    const declared = new DnsView(new FakeCatalog([{ name: 'ext', address }]), zone, () => 0)
+    const declared = new DnsView(new CatalogOfNodes([{ name: 'ext', address }]), zone, () => 0)
     t.same(declared.answer({ name: 'ext.node.consul', type: 'ANY', class: 1 }).answers, [])
   }
   t.end()
@@ -499,7 +499,7 @@ t.test('why there is no answer', (t) => {
 })
 
 t.test('a node that has not exchanged its catalog yet does not say that a name does not exist', (t) => {
-  const fresh = new FakeCatalog([{ name: 'n1', address: '10.0.0.1', services: [{ name: 'web' }] }])
+  const fresh = new CatalogOfNodes([{ name: 'n1', address: '10.0.0.1', services: [{ name: 'web' }] }])
   fresh.synced = false
   const view = new DnsView(fresh, zone, () => 0)
   const rcode = (name: string) => view.answer({ name, type: 'A', class: 1 }).rcode

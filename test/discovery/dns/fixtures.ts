@@ -1,11 +1,10 @@
 import type {
-  Catalog,
   CatalogInstance,
   CatalogNode,
   CheckStatus,
   ServiceInstance,
 } from '../../../discovery/catalog/types.ts'
-import { DerivedCatalog } from '../derived-catalog.ts'
+import { FakeCatalog } from '../../providers/traefik/fixtures.ts'
 
 /** A node and what runs on it. */
 interface NodeSpec {
@@ -18,15 +17,12 @@ interface NodeSpec {
   readonly services?: readonly (Partial<ServiceInstance> & { readonly status?: CheckStatus })[]
 }
 
-/** A fixed catalog. */
-export class FakeCatalog extends DerivedCatalog implements Catalog {
-  readonly index = 42
-  synced = true
+/** A catalog of these nodes, which may have no services. */
+export class CatalogOfNodes extends FakeCatalog {
+  override index = 42
   readonly #nodes: readonly CatalogNode[]
-  readonly #instances: readonly CatalogInstance[]
 
   constructor(specs: readonly NodeSpec[]) {
-    super()
     const indexed = { createIndex: 1, modifyIndex: 1 }
     const nodes: CatalogNode[] = []
     const instances: CatalogInstance[] = []
@@ -65,43 +61,11 @@ export class FakeCatalog extends DerivedCatalog implements Catalog {
         instances.push({ ...indexed, node, service, checks: [], status: status ?? 'passing' })
       }
     }
+    super(instances)
     this.#nodes = nodes
-    this.#instances = instances
   }
 
-  nodes(): readonly CatalogNode[] {
+  override nodes(): readonly CatalogNode[] {
     return this.#nodes
-  }
-
-  isOwnIndex(): boolean {
-    return true
-  }
-
-  node(name: string): CatalogNode | undefined {
-    return this.#nodes.find(({ record }) => record.name === name)
-  }
-
-  services(): ReadonlyMap<string, readonly string[]> {
-    return new Map(this.#instances.map(({ service }) => [service.name, service.tags]))
-  }
-
-  instances(name: string): readonly CatalogInstance[] {
-    return this.#instances.filter(({ service }) => service.name === name)
-  }
-
-  instancesOn(name: string): readonly CatalogInstance[] {
-    return this.#instances.filter(({ node }) => node.record.name === name)
-  }
-
-  checks(): [] {
-    return []
-  }
-
-  serviceIndex(): number {
-    return this.index
-  }
-
-  onChange(): () => void {
-    return () => undefined
   }
 }

@@ -6,7 +6,7 @@ import {
   type ProxyNames,
   visibleProxyNames,
 } from '../../../discovery/dns/proxy-names.ts'
-import { FakeCatalog } from './fixtures.ts'
+import { CatalogOfNodes } from './fixtures.ts'
 
 const NAMES: Record<string, ProxyName> = {
   'db/': { service: 'DB', at: { address: '127.96.0.1', port: 5432 } },
@@ -25,9 +25,9 @@ const zone: Zone = {
   onlyPassing: false,
   addressesMax: 0,
 }
-const plain = new FakeCatalog([{ name: 'n1', address: '10.0.0.1', services: [{ name: 'web' }] }])
+const plain = new CatalogOfNodes([{ name: 'n1', address: '10.0.0.1', services: [{ name: 'web' }] }])
 
-function asker(catalog: FakeCatalog, names: ProxyNames) {
+function asker(catalog: CatalogOfNodes, names: ProxyNames) {
   const view = new DnsView(catalog, zone, Math.random, () => true, names)
   const ask = (name: string, type = 'A') => view.answer({ name, type, class: 1 })
   const short = (name: string, type = 'A') => {
@@ -69,7 +69,7 @@ t.test('a name does not resolve while another program may have its address', asy
 
 t.test('a node or service called "any" keeps each name that no proxy has', async (t) => {
   const services = [{ name: 'web' }, { name: 'any' }, { name: 'db', address: 'fd00::1' }]
-  const { short } = asker(new FakeCatalog([{ name: 'any', address: '10.0.0.9', services }]), proxies)
+  const { short } = asker(new CatalogOfNodes([{ name: 'any', address: '10.0.0.9', services }]), proxies)
   for (const name of ['web.any', 'any', 'any.service', 'any.node', 'web.node.any'])
     t.equal(short(`${name}.constellation`), '10.0.0.9', name)
   t.equal(short('db.any.constellation'), '127.96.0.1')

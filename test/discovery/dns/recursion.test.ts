@@ -7,11 +7,11 @@ import t, { type Test } from 'tap'
 import { isAskedFor } from '../../../discovery/dns/recursion.ts'
 import { isResponseTo, Recursor } from '../../../discovery/dns/recursor.ts'
 import { DnsServer, type DnsServerCollaborators, type DnsSettings } from '../../../discovery/dns/server.ts'
-import { FakeCatalog } from './fixtures.ts'
+import { CatalogOfNodes } from './fixtures.ts'
 import { optQuery } from './wire.ts'
 
 const log = pino({ level: 'silent' })
-const catalog = new FakeCatalog([
+const catalog = new CatalogOfNodes([
   {
     name: 'n1',
     address: '10.0.0.1',

@@ -10,9 +10,9 @@ import { Registry } from 'prom-client'
 import t, { type Test } from 'tap'
 import { DnsServer, type DnsServerOptions } from '../../../discovery/dns/server.ts'
 import { reservePorts } from '../../real/ports.ts'
-import { FakeCatalog } from './fixtures.ts'
+import { CatalogOfNodes } from './fixtures.ts'
 
-const catalog = new FakeCatalog([
+const catalog = new CatalogOfNodes([
   { name: 'n1', address: '10.0.0.1', services: [{ name: 'web' }] },
   // No message has room for it.
   { name: 'huge', address: '10.0.0.2', meta: { text: 'x'.repeat(400_000) } },

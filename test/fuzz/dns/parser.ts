@@ -4,14 +4,14 @@ import { answerBytesMax, encodeAnswer, encodeMalformed } from '../../../discover
 import { DnsWireError, readQuery, readRecords } from '../../../discovery/dns/reader.ts'
 import { typeName } from '../../../discovery/dns/records.ts'
 import { isResponseTo } from '../../../discovery/dns/recursor.ts'
-import { FakeCatalog } from '../../discovery/dns/fixtures.ts'
+import { CatalogOfNodes } from '../../discovery/dns/fixtures.ts'
 import { optQuery } from '../../discovery/dns/wire.ts'
 import { fc } from '../../fast-check.ts'
 import type { NamedProperty } from '../decoders/property.ts'
 import { goodQuery, message } from './inputs.ts'
 
 /** What the fuzzed server knows. */
-export const CATALOG = new FakeCatalog([
+export const CATALOG = new CatalogOfNodes([
   {
     name: 'n1',
     address: '10.0.0.1',

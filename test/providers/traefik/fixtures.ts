@@ -77,7 +77,7 @@ export function instance(spec: InstanceSpec): CatalogInstance {
 /** A catalog with these instances, in the given order. `set` replaces them and raises the index. */
 export class FakeCatalog extends DerivedCatalog implements Catalog {
   index = 1
-  readonly synced = true
+  synced = true
   reads = 0
   #instances: readonly CatalogInstance[]
 

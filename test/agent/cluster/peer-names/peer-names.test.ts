@@ -5,10 +5,10 @@ import { unconfirmedMembers } from '../../../../agent/security/access/unconfirme
 import type { Member } from '../../../../discovery/membership/types.ts'
 import { memoryLog } from '../../../discovery/health/fixtures.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
-import { FakeMembership } from '../../http/fake-discovery.ts'
+import { ThreeMembers } from '../../http/fake-discovery.ts'
 import { harness } from '../../http/harness.ts'
 
-/** A peer of FakeConsensus that FakeMembership does not list. */
+/** A peer of FakeConsensus that ThreeMembers does not list. */
 const LEFT: Member = {
   id: 'peer-9',
   name: 'n9',
@@ -35,7 +35,7 @@ async function run(dataDir: string, changed?: Member, client = new FakeConsensus
   return names
 }
 
-async function serve(t: Test, membership = new FakeMembership()) {
+async function serve(t: Test, membership = new ThreeMembers()) {
   const { app, consensus } = harness({ membership, peerNames: await run(t.testdir(), LEFT) })
   t.teardown(() => app.close())
   const json = async (url: string) => (await app.inject(url)).json()
@@ -79,7 +79,7 @@ t.test('a peer that has missed `access enable` is named also after a restart of 
 })
 
 t.test('a host that is set up again has the name, but a removal means its old self', async (t) => {
-  const membership = new FakeMembership()
+  const membership = new ThreeMembers()
   membership.add('peer-10', 'n9', {})
   const { consensus, json, remove } = await serve(t, membership)
   t.has((await json('/api/v1/nodes')).slice(-2), [{ name: 'n9', id: 'peer-10' }, { name: 'peer-9' }])

@@ -9,7 +9,7 @@ import { ANYBODY } from '../../../../agent/security/access/caller.ts'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'
 import { sourceAddress } from '../../../../discovery/dns/address.ts'
 import { DnsView } from '../../../../discovery/dns/answer.ts'
-import { FakeCatalog } from '../../../discovery/dns/fixtures.ts'
+import { CatalogOfNodes } from '../../../discovery/dns/fixtures.ts'
 import { until } from '../../../until.ts'
 import { t } from '../../../world/tap.ts'
 import { FakeConsensus } from '../../http/fake-consensus.ts'
@@ -19,7 +19,7 @@ const ZONE = {
   ...{ domains: ['consul'], datacenter: 'dc1', onlyPassing: false, addressesMax: 0 },
   ttls: { node: 0, service: { web: 30 }, negative: 0 },
 }
-const CATALOG = new FakeCatalog([
+const CATALOG = new CatalogOfNodes([
   {
     name: 'n1',
     address: '10.0.0.1',

@@ -5,7 +5,7 @@ import { SealedMap } from '../../../../agent/security/secrets/sealed-map.ts'
 import type { ConsensusClient } from '../../../../consensus/client.ts'
 import type { Catalog } from '../../../../discovery/catalog/types.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
-import { FakeMembership } from '../../http/fake-discovery.ts'
+import { ThreeMembers } from '../../http/fake-discovery.ts'
 
 export const PREFIX = 'constellation/feature-state/queries/'
 
@@ -25,7 +25,7 @@ export function queriesOver(
     {
       ...{ client, catalog, log, clock: systemClock },
       secrets: new SealedMap({ dataDir }, { client, ring, log }),
-      membership: new FakeMembership(),
+      membership: new ThreeMembers(),
       readiness: { caughtUpIndex: 1, complete: true, whenComplete: async () => true },
       ...more,
     },

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { PollLog } from '../../../../providers/traefik/polls/polls.ts'
-import { FakeMembership } from '../fake-discovery.ts'
+import { ThreeMembers } from '../fake-discovery.ts'
 import { harness } from '../harness.ts'
 
 t.test('/api/v1', async (t) => {
@@ -285,7 +285,7 @@ t.test('probes, metrics, front page', async (t) => {
 })
 
 t.test('a client says who feeds it, and everybody knows it for one', async (t) => {
-  const membership = new FakeMembership()
+  const membership = new ThreeMembers()
   membership.add('peer-8', 'n8', { fed: 'peer-2' })
   membership.add('peer-7', 'n7', { fed: '' })
   // The node was a client and is now a learner, but its meta does not yet say so.

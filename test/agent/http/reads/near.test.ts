@@ -1,7 +1,7 @@
 import t from 'tap'
 import { nearestFirst } from '../../../../agent/http/reads/near.ts'
 import type { ServiceInstance } from '../../../../discovery/catalog/types.ts'
-import { FakeMembership } from '../fake-discovery.ts'
+import { ThreeMembers } from '../fake-discovery.ts'
 import { harness } from '../harness.ts'
 
 function service(id: string): ServiceInstance {
@@ -22,7 +22,7 @@ function service(id: string): ServiceInstance {
 const at = (ms: number) => ({ vec: [ms / 1000, 0, 0, 0, 0, 0, 0, 0], height: 0, adjustment: 0, error: 0.1 })
 
 t.test('the nearest come first where it is asked for', async (t) => {
-  const membership = new FakeMembership()
+  const membership = new ThreeMembers()
   const { app, catalog } = harness({ membership })
   t.teardown(() => app.close())
   catalog.putService(service('a'))
@@ -75,7 +75,7 @@ t.test('the nearest come first where it is asked for', async (t) => {
 })
 
 t.test('those that are as near, or are nowhere, keep their order', async (t) => {
-  const membership = new FakeMembership()
+  const membership = new ThreeMembers()
   const { catalog, app } = harness()
   t.teardown(() => app.close())
   const [first] = catalog.nodes()

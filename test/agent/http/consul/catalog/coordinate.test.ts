@@ -1,11 +1,11 @@
 import t from 'tap'
-import { FakeMembership } from '../../fake-discovery.ts'
+import { ThreeMembers } from '../../fake-discovery.ts'
 import { harness } from '../../harness.ts'
 
 const at = (x: number) => ({ vec: [x, 0, 0, 0, 0, 0, 0, 0], height: 0.001, adjustment: -0.0001, error: 0.5 })
 
 t.test('coordinates in Consul’s shape', async (t) => {
-  const membership = new FakeMembership()
+  const membership = new ThreeMembers()
   membership.places.set('peer-2', at(0.01)).set('peer-1', at(0)).set('peer-3', at(9))
   const { app } = harness({ membership })
   t.teardown(() => app.close())
@@ -37,7 +37,7 @@ t.test('coordinates in Consul’s shape', async (t) => {
 })
 
 t.test('the index moves when the coordinates do, and a query waits for it', async (t) => {
-  const membership = new FakeMembership()
+  const membership = new ThreeMembers()
   const { app } = harness({ membership })
   t.teardown(() => app.close())
   t.same((await app.inject('/v1/coordinate/nodes')).json(), [], 'nothing is measured yet')
@@ -49,7 +49,7 @@ t.test('the index moves when the coordinates do, and a query waits for it', asyn
 })
 
 t.test('force-leave', async (t) => {
-  const membership = new FakeMembership()
+  const membership = new ThreeMembers()
   const { app } = harness({ membership })
   t.teardown(() => app.close())
   const send = async (path: string, method: 'PUT' | 'GET' = 'PUT') => {
