@@ -8,7 +8,7 @@
  */
 
 import { hash } from 'node:crypto'
-import { dataHolderOf, epochOf, isPooled, type PooledProject } from './pooled.ts'
+import { continuedSnapshotOf, dataHolderOf, epochOf, isPooled, type PooledProject } from './pooled.ts'
 import type { Home, Project } from './project.ts'
 import { snapshotsIn } from './snapshots.ts'
 
@@ -125,7 +125,7 @@ function generationInEpoch({ standby }: PooledProject, epoch: number, position: 
     .filter(({ number }) => own !== undefined && number < epoch)
     .reverse()
     .map((each): BranchPart => {
-      const [branch, [base]] = [branchOf(each), snapshotsIn([origin?.base ?? ''])]
+      const [branch, [base]] = [branchOf(each), snapshotsIn([continuedSnapshotOf(origin)])]
       const backup = parseGeneration(origin?.restoredFrom)
       if (backup !== null)
         return {

@@ -27,6 +27,11 @@ export function epochOf({ standby }: Pick<Project, 'standby'>): number {
   return standby?.epochs.at(-1)?.number ?? 0
 }
 
+/** Returns the snapshot whose moment the data of an epoch continue; "" if there is none. */
+export function continuedSnapshotOf(epoch: DataEpoch | undefined): string {
+  return epoch?.restored ?? epoch?.base ?? ''
+}
+
 /** Returns the host that has the writable data; "" if no host has data yet. */
 export function dataHolderOf({ homes }: Project): string {
   return homes[0]?.node ?? ''

@@ -30,10 +30,12 @@
  */
 
 export interface DataEpoch {
-  /** Counts from 1. Epoch 0 receives the data during a conversion or the restore of a backup, and no container uses it. */
+  /** Counts from 1. Epoch 0 receives the data during a conversion or a restore, and no container uses it. */
   readonly number: number
   /** The snapshot from which it begins; null if it begins empty or was found on the disk. */
   readonly base: string | null
+  /** The snapshot that a user has restored, if `base` is a copy of it with the items that it lacks. Releases before 0.9.0 lack it. */
+  readonly restored?: string
   /** The last snapshot that was secured of the epoch before. Later writes of that epoch are unsent. */
   readonly last: string | null
   /** If it begins with a backup: the `generationText` of that. */

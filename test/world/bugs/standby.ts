@@ -135,4 +135,28 @@ export const BUGS: readonly Bug[] = [
     scene: [FILE, 'under random faults'],
     says: /no confirmed write is lost in a round|it is armed, and n\d lacks rows/,
   },
+  {
+    sentence: 'the restore of a snapshot empties the items that came into the pool later',
+    edits: [
+      {
+        file: 'providers/projects/data/standby/snapshot-restore.ts',
+        from: 'const later = await stage(true)',
+        to: 'const later = []',
+      },
+    ],
+    scene: [FILE, 'the preview names later items'],
+    says: /the later items keep their data on the standby/,
+  },
+  {
+    sentence: 'the restore of a stopped project is done before its holder has begun the epoch',
+    edits: [
+      {
+        file: 'providers/projects/schedule/operations/starting.ts',
+        from: 'const isOpening = !shouldRun && awaitsEpoch(operation)',
+        to: 'const isOpening = false',
+      },
+    ],
+    scene: [FILE, 'later items outlast the restore of a stopped project'],
+    says: /the later items keep their data after a removal/,
+  },
 ]

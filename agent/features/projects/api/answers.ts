@@ -280,6 +280,12 @@ export const ProjectDetail = Type.Object({
   ),
   autoUpdate: Type.Optional(AutoUpdateDetail),
   nextDeploy: Type.Optional(NextDeploy),
+  keptItems: Type.Optional(
+    Type.Array(text('Such as `volume:data`'), {
+      description:
+        'In a dry run of `restore`: the data that the snapshot lacks, which keep their present contents',
+    }),
+  ),
   home: Type.Optional(text('What `~` means in its files; only if the query asks for it')),
   follows: Type.Optional(
     Type.Object({

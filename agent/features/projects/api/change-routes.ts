@@ -101,6 +101,8 @@ export function addChangeRoutes(routes: Routes, context: ProjectsContext): void 
           fieldsOf(given).dryRun === true,
           MOVING_VERBS.has(verb),
         )
+        if (verb === 'restore' && fieldsOf(given).dryRun === true)
+          return (await standbyChanges()).withKeptItems(context, detail, reply)
         if (verb !== 'scale' && verb !== 'move') return detail
         const { nextDeployAfter } = await import('../deploy/settings/next-deploy.ts')
         const nextDeploy = await nextDeployAfter(verb, context, nameIn(request))

@@ -49,7 +49,7 @@ export interface ProjectsContext
   surveyLogins(project: string, signal: AbortSignal): Promise<LoginSurvey | undefined>
   readonly pools: Pick<
     ClusterPools,
-    'inquire' | 'sight' | 'statusOf' | 'copyAgeOn' | 'copyOn' | 'deleteSnapshot'
+    'inquire' | 'sight' | 'statusOf' | 'copyAgeOn' | 'copyOn' | 'laterKeysOn' | 'deleteSnapshot'
   >
   readonly accounts: Pick<AccountHosts, keyof AccountHosts>
   readonly backups: BackupOperations

@@ -14,7 +14,7 @@ import { badRequest } from '../../../http/base/errors.ts'
 import { leaderCall } from '../../../http/base/leader-call.ts'
 import { clientSignal } from '../../../http/base/replies.ts'
 import { refresh } from '../deploy/records.ts'
-import type { ProjectRollbackRequest } from './answers.ts'
+import type { ProjectDetail, ProjectRollbackRequest } from './answers.ts'
 import type { ProjectCommand, ProjectsContext } from './context.ts'
 import { projectAt } from './project-routes.ts'
 import { chooseSnapshot, heldSnapshots, listSnapshots } from './snapshots.ts'
@@ -40,6 +40,19 @@ export async function restore(
       { id: newId(), snapshot: chooseSnapshot(project, listing, body, cluster.nowMs) },
       cluster,
     )
+}
+
+/** Adds to the dry run of a restore what the holder is going to leave as it is. @throws ProjectError if it does not answer */
+export async function withKeptItems(
+  { pools }: ProjectsContext,
+  detail: ProjectDetail,
+  reply: FastifyReply,
+): Promise<ProjectDetail> {
+  const name = nameIn(reply.request)
+  const { move } = [detail, ...(detail.groups ?? [])].find(({ summary }) => summary.name === name) ?? detail
+  if (!move?.snapshot) return detail
+  const keptItems = await pools.laterKeysOn(name, move.to, move.snapshot, clientSignal(reply))
+  return { ...detail, ...(keptItems.length > 0 && { keptItems: [...keptItems] }) }
 }
 
 /** Asks the holders of all groups for their snapshots, and returns the command that answers the records of all groups. */

@@ -109,6 +109,8 @@ export function startOwnPools(
           return standbys.copyAgeMs(question.project, signal)
         case 'copy':
           return standbys.copyName(question.project, signal)
+        case 'later':
+          return standbys.laterKeys(question.project, question.snapshot, signal)
         case 'delete':
         case 'may-delete':
           return standbys.deleteSnapshot(

@@ -22,7 +22,7 @@ export type PoolQuestion =
       readonly project: string
       readonly isUrgent?: boolean
     }
-  | { readonly kind: 'delete' | 'may-delete'; readonly project: string; readonly snapshot: string }
+  | { readonly kind: 'delete' | 'may-delete' | 'later'; readonly project: string; readonly snapshot: string }
 
 /** Whether the hosts could have a pool for some data. */
 export interface PoolInquiry {
@@ -114,6 +114,21 @@ export class ClusterPools {
     return (
       (await this.#ask<string | null>(node, { kind: 'copy', project }, SLOW_MS, signal).catch(() => null)) ??
       undefined
+    )
+  }
+
+  /**
+   * Returns the keys of the items that keep their contents if a holder restores a snapshot. One before 0.9.0 keeps and names none.
+   * @throws ProjectError
+   */
+  async laterKeysOn(
+    project: string,
+    node: string,
+    snapshot: string,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    return (
+      (await this.#ask<string[] | null>(node, { kind: 'later', project, snapshot }, SLOW_MS, signal)) ?? []
     )
   }
 

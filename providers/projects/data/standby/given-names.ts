@@ -35,13 +35,14 @@ export async function noteGivenNames(
     )
 }
 
-/** Adds the named volumes of the active subvolume that no version of the record knows. */
+/** Adds the named volumes of a subvolume that no version of the record knows. */
 export async function withForgottenNames(
   pool: ProjectPool,
+  subvolume: string,
   history: DataHistory,
   signal: AbortSignal,
 ): Promise<DataHistory> {
-  const forgotten = Object.entries(await read(pool, 'live', signal)).flatMap(([name, key]): DataItem[] => {
+  const forgotten = Object.entries(await read(pool, subvolume, signal)).flatMap(([name, key]): DataItem[] => {
     if (history.earlier.some((item) => item.key === key)) return []
     const unnamed = { key, scope: 'local', services: [] } as const
     return [unnamed, { ...unnamed, volume: { name, isExternal: false, hasDriver: false } }]

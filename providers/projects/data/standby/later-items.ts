@@ -1,53 +1,90 @@
 /*
  * The restore of a snapshot keeps the version, which may mount items that came into the pool after that snapshot. Their data may be far
- * older, as those of a volume that was disposable. So they stay as they were before the restore, like the items that a backup lacks.
+ * older, as those of a volume that was disposable. So they keep their present contents, like the items that a backup lacks.
+ *
+ * The restore adds them to a clone of the snapshot in `STAGING`, and the next epoch begins from a snapshot of that clone. The epoch thus
+ * has them from its first moment, and an interrupted restore has changed nothing. All functions throw PoolError or DockerError.
  */
 
 import { posix } from 'node:path'
 import { compareText } from '../../../../runtime/text.ts'
-import type { PooledProject } from '../../model/pooled.ts'
+import { epochOf, type PooledProject } from '../../model/pooled.ts'
 import { versionOf } from '../../model/record.ts'
+import type { DataItem } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
-import { originsOf } from '../origins.ts'
-import { historyIn } from './layout.ts'
+import { historyOf, originsOf } from '../origins.ts'
+import type { PoolMoveAttempt } from './attempt.ts'
+import { copyAll, STAGING } from './conversion.ts'
+import { noteGivenNames, withForgottenNames } from './given-names.ts'
+import { placesIn } from './layout.ts'
 import { type PoolIndex, readIndex, writeIndex } from './pool-index.ts'
 import type { ProjectPool } from './project-pool.ts'
 
-/**
- * Copies the items of the current version that the active subvolume lacks from the snapshots of the replaced data. Call it within
- * `ProjectPool.alone`. @throws PoolError
- */
-export async function keepLaterItems(
+/** An item of the current version that a snapshot lacks. */
+export interface LaterItem extends DataItem {
+  /** The subvolume with its present contents. */
+  readonly subvolume: string
+  /** Its path within that subvolume. */
+  readonly path: string
+}
+
+/** Returns the items that keep their contents if the holder restores this snapshot. Call it within `ProjectPool.alone`. */
+export async function laterItemsOf(
   pool: ProjectPool,
   project: PooledProject,
+  snapshot: string,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly LaterItem[]> {
+  const epoch = epochOf(project)
+  const subvolume = pool.live.includes(epoch)
+    ? `live-${epoch}`
+    : `snapshots/${pool.bestCopy(project)?.name ?? snapshot}`
+  const restored = `snapshots/${snapshot}`
+  const [present, index] = [await readIndex(pool, subvolume, signal), await readIndex(pool, restored, signal)]
   const items = versionOf(project, project.current)?.shape.data.filter(({ scope }) => scope === 'local') ?? []
-  // A stopped project may have been moved or restored again since.
-  for (const { last } of project.standby.epochs.toReversed()) {
-    if (pool.find(last)?.kind !== 'replaced') continue
-    const index = await readIndex(pool, 'live', signal)
-    const origins = originsOf(items, await historyIn(pool, project, index, signal))
-    const lacking = items.filter(({ key }) => origins.get(key)?.kind === 'new')
-    if (lacking.length === 0) return
-    const subvolume = `snapshots/${last}`
-    const wanted = Object.entries(await readIndex(pool, subvolume, signal)).filter(
-      ([key, path]) => lacking.some((item) => item.key === key) && !overlaps(index, path),
-    )
-    // The user may have restored the snapshot just because an item was missing.
-    const existing = await pool.files.existing(
-      wanted.map(([, path]) => `${subvolume}/${path}`),
-      signal,
-    )
-    const kept = Object.fromEntries(wanted.filter(([, path]) => existing.includes(`${subvolume}/${path}`)))
-    // A folder goes before the folders within it, which its copy would otherwise delete.
-    const paths = [...new Set(Object.values(kept))].sort(compareText)
-    for (const path of paths) {
-      const place = { path: posix.join(pool.files.path, subvolume, path) }
-      await pool.files.copy({ direction: 'in', place, path: `live/${path}`, isFinal: true }, signal)
-    }
-    if (paths.length > 0) await writeIndex(pool, 'live', { ...index, ...kept }, signal)
-  }
+  const history = historyOf(project, placesIn(pool, project.name, index))
+  const origins = originsOf(items, await withForgottenNames(pool, restored, history, signal))
+  const later = items.flatMap((item) => {
+    const path = present[item.key]
+    const isLater = origins.get(item.key)?.kind === 'new' && path !== undefined && !overlaps(index, path)
+    return isLater ? { ...item, subvolume, path } : []
+  })
+  if (later.length === 0) return []
+  // The user may restore the snapshot just because an item is missing.
+  const existing = await pool.files.existing(later.map(sourceOf), signal)
+  return later.filter((item) => existing.includes(sourceOf(item))).sort((a, b) => compareText(a.key, b.key))
+}
+
+/**
+ * Makes `STAGING` a clone of the snapshot with these items. A further call continues that work. Call it outside `ProjectPool.alone`,
+ * so that the pool can grow meanwhile.
+ */
+export async function stageLaterItems(
+  attempt: PoolMoveAttempt,
+  snapshot: string,
+  later: readonly LaterItem[],
+  isFinal: boolean,
+): Promise<void> {
+  const { keeper, signal } = attempt
+  const { pool } = keeper
+  await pool.alone(signal, () => pool.files.createLive(0, snapshot, signal))
+  const copies = later
+    .filter((item) => later.find(({ path }) => path === item.path) === item)
+    .map((item) => ({
+      key: item.key,
+      place: { path: posix.join(pool.files.path, sourceOf(item)) },
+      path: posix.join(STAGING, item.path),
+    }))
+  await copyAll(attempt, copies, { direction: 'in', isFinal })
+  if (!isFinal) return
+  const index = await readIndex(pool, `snapshots/${snapshot}`, signal)
+  const added = Object.fromEntries(later.map(({ key, path }) => [key, path]))
+  await writeIndex(pool, STAGING, { ...index, ...added }, signal)
+  await pool.alone(signal, () => noteGivenNames(pool, STAGING, later, signal))
+}
+
+function sourceOf({ subvolume, path }: LaterItem): string {
+  return posix.join(subvolume, path)
 }
 
 /** Tells whether a copy to this path would change restored data. */

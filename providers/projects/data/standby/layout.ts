@@ -44,7 +44,7 @@ export function historyIn(
   index: PoolIndex,
   signal: AbortSignal,
 ): Promise<DataHistory> {
-  return withForgottenNames(pool, historyOf(record, placesIn(pool, record.name, index)), signal)
+  return withForgottenNames(pool, 'live', historyOf(record, placesIn(pool, record.name, index)), signal)
 }
 
 /** As `requireMovableLinks`, for the data in the active subvolume. */

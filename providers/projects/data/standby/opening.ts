@@ -8,7 +8,6 @@ import type { DataItem } from '../../model/version.ts'
 import { withVolumeNames } from '../names/pool-names.ts'
 import type { DataLocations } from '../places.ts'
 import { carryIn, continuedIn, type ScopeChanges } from './carrying.ts'
-import { keepLaterItems } from './later-items.ts'
 import { openItems } from './layout.ts'
 import type { ProjectPool } from './project-pool.ts'
 
@@ -75,7 +74,6 @@ export async function openPool(pool: ProjectPool, opening: PoolOpening): Promise
     }
     return await pool.alone(signal, async () => {
       await pool.activate(project, signal)
-      await keepLaterItems(pool, project, signal)
       if (lacksDeploySnapshot(pool, opening)) {
         await pool.preserve(project, 'deploy', version, signal)
         // With two versions side by side, the new one and its migrations write long before the old one stops.

@@ -8,7 +8,7 @@
  * - `lineage.ts` knows which snapshots a holder has made, and `newer-data.ts` keeps a copy with writes that the holder lacks.
  * - Between the rounds, the standby of a project that confirms writes keeps a request open. `cycles.ts` has those who wait for it.
  * - `last-writes.ts` sends what a stopped project has written, and `shutdown-marks.ts` tells the cluster so at a shutdown.
- * - `switch-target.ts` and `conversion.ts` take the target's steps of a move.
+ * - `switch-target.ts`, `snapshot-restore.ts` and `conversion.ts` take the target's steps of a move.
  */
 
 import { backoffMs } from '../../../../runtime/backoff.ts'

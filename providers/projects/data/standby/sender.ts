@@ -3,7 +3,14 @@ import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import type { RoundKind } from '../../../pools/pool.ts'
 import { ProjectError } from '../../model/errors.ts'
-import { dataHolderOf, epochOf, isPooled, type PooledProject, replicasOf } from '../../model/pooled.ts'
+import {
+  continuedSnapshotOf,
+  dataHolderOf,
+  epochOf,
+  isPooled,
+  type PooledProject,
+  replicasOf,
+} from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import { type PoolSnapshot, snapshotsIn } from '../../model/snapshots.ts'
 import { ROUND_MS } from '../../model/standby.ts'
@@ -186,7 +193,7 @@ async function offerOf(
     wants === undefined ? await pool.present(project, epoch, signal, round) : pool.find(wants)?.name
   if (name === undefined) throw new ProjectError('PRJ_FAILED', `${node} no longer has that snapshot`)
   const common = pool.snapshots.filter((each) => has.includes(each.name))
-  const base = common.find((each) => each.name === project.standby.epochs.at(-1)?.base)
+  const base = common.find((each) => each.name === continuedSnapshotOf(project.standby.epochs.at(-1)))
   // After a restore the data resemble the restored snapshot more than the newest.
   const parent = (common.findLast((each) => each.epoch === epoch) ?? base ?? common.at(-1))?.name ?? null
   const needed = { epoch, snapshots: parent === null ? [name] : [parent, name] }

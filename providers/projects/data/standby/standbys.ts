@@ -25,6 +25,7 @@ import { poolsOf } from './found-pools.ts'
 import { giveBack } from './giving-back.ts'
 import { HolderSockets, type HostDialer } from './holder-sockets.ts'
 import { deliver, lastSnapshotOf, type StandbyContact } from './last-writes.ts'
+import { laterItemsOf } from './later-items.ts'
 import {
   awaitPool,
   openPool,
@@ -187,6 +188,13 @@ export class Standbys {
     return atMs === null ? null : Math.max(0, this.#host.now().wallMs - atMs)
   }
 
+  /** Returns the keys of the items that keep their contents if this host restores a snapshot. @throws PoolError, DockerError */
+  laterKeys(name: string, snapshot: string, signal: AbortSignal): Promise<readonly string[] | null> {
+    return this.#readCopy(name, signal, async (pool, project) =>
+      (await laterItemsOf(pool, project, snapshot, signal)).map(({ key }) => key),
+    )
+  }
+
   /** Returns the steps that this host takes as the target of a move of a pool. */
   stepsOf(kind: PoolMoveKind, attempt: Omit<PoolMoveAttempt, 'keeper'>): MoveSteps {
     return POOL_STEPS[kind]({ ...attempt, keeper: this.keeperOf(attempt.project) })
@@ -286,7 +294,7 @@ export class Standbys {
   async #readCopy<T>(
     name: string,
     signal: AbortSignal,
-    read: (pool: ProjectPool, project: PooledProject) => T,
+    read: (pool: ProjectPool, project: PooledProject) => T | Promise<T>,
   ): Promise<T | null> {
     const project = this.#with.store.projects.values.get(name)
     if (project === undefined || !isPooled(project)) return null

@@ -3,11 +3,11 @@ import { lasting } from '../../../../runtime/words.ts'
 import type { PoolMoveKind } from '../../model/operation.ts'
 import { epochOf, hasMissedRestore } from '../../model/pooled.ts'
 import { TAKEOVER_AGE_MS_MAX } from '../../model/standby.ts'
-import { requirePoolUnused } from '../account/users.ts'
 import { refusal } from '../move/parts.ts'
 import type { MoveProgress, MoveSteps } from '../move/steps.ts'
 import { offering, type PoolMoveAttempt, progressOf } from './attempt.ts'
 import { conversionIntoPool, conversionOutOfPool } from './conversion.ts'
+import { restore } from './snapshot-restore.ts'
 
 /** What the target does in the steps `preparing` and `copying`, for each kind of operation on a pool. */
 export const POOL_STEPS: Readonly<Record<PoolMoveKind, (attempt: PoolMoveAttempt) => MoveSteps>> = {
@@ -93,38 +93,5 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       keeper.fence()
       return pool.alone(signal, offer)
     },
-  }
-}
-
-/** Keeps the present as a snapshot, and offers an older snapshot. */
-export function restore(attempt: PoolMoveAttempt): MoveSteps {
-  const { keeper, project, move, signal } = attempt
-  const { pool } = keeper
-  const wanted = (): string => {
-    const found = pool.find(move.snapshot)
-    if (found === undefined) throw refusal(`${pool.host.node} no longer has the snapshot ${move.snapshot}`)
-    return found.name
-  }
-  const offer = async (): Promise<MoveProgress> => {
-    const base = wanted()
-    await pool.requireNoWriter(signal)
-    if (!pool.live.includes(epochOf(project))) return offering(attempt, `it has the data of ${base}`, base)
-    // A rollback labels the present data `deploy`, so that a later `rollback --with-data` finds them.
-    const last = await (move.forVersion === undefined
-      ? pool.preserve(project, 'replaced', project.current ?? 0, signal)
-      : pool.preserve(project, 'deploy', move.forVersion, signal))
-    return offering(
-      attempt,
-      `it has the data of ${base}, and the replaced data are the snapshot ${last}`,
-      base,
-      last,
-    )
-  }
-  return {
-    async check() {
-      await requirePoolUnused(pool.host, project, 'replace', signal)
-      return pool.alone(signal, () => progressOf('checked', `has the snapshot ${wanted()}`))
-    },
-    copy: () => pool.alone(signal, offer),
   }
 }

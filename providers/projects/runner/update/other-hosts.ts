@@ -8,6 +8,7 @@ import {
 } from '../../model/job-rule.ts'
 import { modeOf } from '../../model/mode.ts'
 import { POOL_MOVES } from '../../model/operation.ts'
+import { continuedSnapshotOf } from '../../model/pooled.ts'
 import { snapshotsIn } from '../../model/snapshots.ts'
 import type { DataItem, Version } from '../../model/version.ts'
 import { waitingText } from '../../schedule/dependencies.ts'
@@ -111,7 +112,7 @@ function startsOnOlderData({ project, assignment }: CopyContext, { number, at, s
   if (move.backup?.hasExclusions && shape.services.some(({ jobRule }) => jobRule)) return true
   if (move.kind === undefined)
     return homes.some(({ node, places }) => node === move.to && Object.keys(places).length === 0)
-  const [base] = snapshotsIn([standby?.epochs.at(-1)?.base ?? ''])
+  const [base] = snapshotsIn([continuedSnapshotOf(standby?.epochs.at(-1))])
   // The record keeps only its latest outcomes.
   const endMs =
     rollout?.to === number ? Infinity : (outcomes.findLast(({ of }) => of === number)?.atMs ?? Date.parse(at))

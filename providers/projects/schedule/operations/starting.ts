@@ -3,17 +3,22 @@
 import { STRETCH_MAX } from '../../../../runtime/patience.ts'
 import { operationOf } from '../../model/operation.ts'
 import { lackedOn } from '../../model/pool-contents.ts'
+import { epochOf, isPooled } from '../../model/pooled.ts'
 import type { Assignment, Project } from '../../model/project.ts'
 import { copiesOf } from '../../model/record.ts'
 import { LEASELESS_MS } from '../../model/standby.ts'
 import { awaitedBy } from '../assigning.ts'
 import { currentReport, hasDone, isLost, type SchedulerView, statusOf, troubleOf } from '../cluster.ts'
 import { isOverdue } from '../rollout.ts'
+import { poolReportOf } from '../standby/choosing.ts'
 import { forfeitedAddressText, missedRollbackText } from '../standby/missed-rollback.ts'
 import { whyUnreadable } from '../unreadable.ts'
 import { endMove, returnedText } from '../way-back.ts'
 import type { Operation } from './rules.ts'
 import { reportOn, whoIsAbsent } from './steps.ts'
+
+/** How long the holder of a stopped project may take to begin an epoch. */
+const EPOCH_WAIT_MS = 120_000
 
 /** Ends an operation once the copy runs on the target or has failed there. `returning.ts` has by then taken the failures that it can undo. */
 export function endOnceDecided(operation: Operation): Project {
@@ -28,7 +33,12 @@ export function endOnceDecided(operation: Operation): Project {
   const groups = move.together ? '; the data of the other groups have gone back too' : ''
   const kept = report && !move.undoes ? `; ${report.text}${missed}${groups}` : ''
   const others = move.backup?.together && copiesOf(project).length > 1 ? ', and its other copies follow' : ''
-  if (copy !== undefined && hasDone(project, copy, cluster) && (copy.version !== null || !shouldRun))
+  const isOpening = !shouldRun && awaitsEpoch(operation)
+  if (
+    copy !== undefined &&
+    hasDone(project, copy, cluster) &&
+    (shouldRun ? copy.version !== null : !isOpening)
+  )
     return endMove(
       project,
       move,
@@ -43,6 +53,7 @@ export function endOnceDecided(operation: Operation): Project {
       ? 'another host has taken its place'
       : (whoIsAbsent(move, [move.to], cluster) ??
         (move.kind === undefined ? null : whyHolderFails(project, copy, cluster)) ??
+        (isOpening ? whyNoEpoch(operation) : null) ??
         whyUnreadable(project, copy.version, cluster) ??
         troubleOf(project, copy, cluster)?.text ??
         (isOverdue(project, copy, cluster) ? 'it does not answer' : null) ??
@@ -51,6 +62,20 @@ export function endOnceDecided(operation: Operation): Project {
           : null))
   if (failure === null) return project
   return endMove(project, move, 'failed', `it does not run on ${move.to}: ${failure}${kept}`, cluster.nowMs)
+}
+
+/**
+ * Tells whether the holder has yet to create the subvolume of the new epoch. Until then only the record knows that epoch, so a removal
+ * of the project would undo the operation. A start proves that the subvolume exists, but a stopped project has none.
+ */
+function awaitsEpoch({ project, move, cluster }: Operation): boolean {
+  return isPooled(project) && (poolReportOf(project, move.to, cluster)?.liveEpoch ?? 0) < epochOf(project)
+}
+
+/** Returns why the holder does not create that subvolume; null if it may still do so. */
+function whyNoEpoch({ project, move, cluster }: Operation): string | null {
+  if (!isPooled(project) || cluster.lasted(`without epoch ${move.id}`) < EPOCH_WAIT_MS) return null
+  return poolReportOf(project, move.to, cluster)?.problem ?? 'it does not open its pool'
 }
 
 /** Returns the end of a result, which says what the operation means for the items that are excluded from the standby. */

@@ -4,6 +4,7 @@
 import './confirmed.ts'
 import './neighbours.ts'
 import './planned.ts'
+import './later-items.ts'
 import './takeovers.ts'
 import './failed-starts.ts'
 import './groups.ts'

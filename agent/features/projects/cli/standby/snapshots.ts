@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { itemsText } from '../../../../../providers/projects/model/pool-contents.ts'
 import { type PoolSnapshot, snapshotsIn } from '../../../../../providers/projects/model/snapshots.ts'
 import { adviceOf } from '../../../../../runtime/errors.ts'
 import { fieldsOf } from '../../../../../runtime/json.ts'
@@ -70,7 +71,10 @@ export async function restoreSnapshot(
       'CLI_USAGE',
       `"${name}" has no backup target, so choose a snapshot with --at TIME or --backup ID; \`constellation projects snapshots ${name}\` lists them`,
     )
-  const [{ summary, standby }, snapshot] = await preview(io, name, 'restore', options, { atMs, snapshot: id })
+  const [{ summary, standby, keptItems = [] }, snapshot] = await preview(io, name, 'restore', options, {
+    atMs,
+    snapshot: id,
+  })
   const isOfOtherVersion =
     snapshot.kind === 'deploy'
       ? snapshot.version <= (summary.version ?? 0)
@@ -78,6 +82,7 @@ export async function restoreSnapshot(
   await warnAndConfirm(io, name, options, [
     goingBackLine(name, snapshot),
     LOSS_LINE,
+    ...keptLines(keptItems),
     ...newerLines(name, standby),
     ...(isOfOtherVersion
       ? [
@@ -150,6 +155,12 @@ async function preview(
   )
   if (snapshot === undefined) throw new CliError('CLI_FAILED', 'the agent has named no snapshot')
   return [project, snapshot]
+}
+
+function keptLines(keys: readonly string[]): readonly string[] {
+  if (keys.length === 0) return []
+  const keep = keys.length === 1 ? 'keeps its' : 'keep their'
+  return [`The snapshot lacks ${itemsText(keys.map((key) => ({ key })))}, which ${keep} present contents.`]
 }
 
 function newerLines(address: string, standby: StandbyDetail | undefined): readonly string[] {

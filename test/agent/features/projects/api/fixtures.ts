@@ -207,6 +207,7 @@ export function projectsOver(client: ConsensusClient) {
         ),
       statusOf: async (_project, node) => world.pools[node] ?? null,
       copyOn: async (_project, node) => world.pools[node]?.snapshots?.at(-1)?.name,
+      laterKeysOn: async () => [],
       copyAgeOn: async (_project, node) => world.pools[node]?.ageMs ?? null,
       async deleteSnapshot(_project, node, snapshot, _signal, isDryRun) {
         if (isDryRun) return

@@ -1,0 +1,65 @@
+import { itemsText } from '../../model/pool-contents.ts'
+import { epochOf } from '../../model/pooled.ts'
+import { requirePoolUnused } from '../account/users.ts'
+import { refusal } from '../move/parts.ts'
+import type { MoveProgress, MoveSteps } from '../move/steps.ts'
+import { offering, type PoolMoveAttempt, progressOf } from './attempt.ts'
+import { type LaterItem, laterItemsOf, stageLaterItems } from './later-items.ts'
+
+/** Keeps the present as a snapshot, and offers an older snapshot together with the items that it lacks. */
+export function restore(attempt: PoolMoveAttempt): MoveSteps {
+  const { keeper, project, move, signal } = attempt
+  const { pool } = keeper
+  const wanted = (): string => {
+    const found = pool.find(move.snapshot)
+    if (found === undefined) throw refusal(`${pool.host.node} no longer has the snapshot ${move.snapshot}`)
+    return found.name
+  }
+  const stage = async (isFinal: boolean): Promise<readonly LaterItem[]> => {
+    // A rollback and a return go on with the version that has written the snapshot.
+    if (move.forVersion !== undefined || move.undoes !== undefined) return []
+    const later = await pool.alone(signal, () => laterItemsOf(pool, project, wanted(), signal))
+    if (later.length > 0) await stageLaterItems(attempt, wanted(), later, isFinal)
+    return later
+  }
+  const keepPresent = async (): Promise<string | null> => {
+    if (!pool.live.includes(epochOf(project))) return null
+    // A rollback labels the present data `deploy`, so that a later `rollback --with-data` finds them.
+    return move.forVersion === undefined
+      ? pool.preserve(project, 'replaced', project.current ?? 0, signal)
+      : pool.preserve(project, 'deploy', move.forVersion, signal)
+  }
+  const offer = async (later: readonly LaterItem[]): Promise<MoveProgress> => {
+    const restored = wanted()
+    await pool.requireNoWriter(signal)
+    const last = await keepPresent()
+    const kept = later.length === 0 ? '' : ` with the present contents of ${itemsText(later)}`
+    const replaced = last === null ? '' : `, and the replaced data are the snapshot ${last}`
+    const base = later.length === 0 ? restored : await pool.present(project, 0, signal)
+    const report = await offering(
+      attempt,
+      `it has the data of ${restored}${kept}${replaced}`,
+      base,
+      last ?? restored,
+    )
+    return report.epoch && base !== restored ? { ...report, epoch: { ...report.epoch, restored } } : report
+  }
+  return {
+    async check() {
+      await requirePoolUnused(pool.host, project, 'replace', signal)
+      const snapshot = await pool.alone(signal, async () => {
+        // An earlier operation may have left other data there.
+        if (pool.live.includes(0)) await pool.files.deleteLive(0, signal)
+        return wanted()
+      })
+      // This pass shortens the one for which the project is stopped.
+      await stage(false)
+      return progressOf('checked', `has the snapshot ${snapshot}`)
+    },
+    async copy() {
+      await pool.requireNoWriter(signal)
+      const later = await stage(true)
+      return pool.alone(signal, () => offer(later))
+    },
+  }
+}
