@@ -9,7 +9,7 @@ import {
   runsWithoutRoute,
 } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
-import { copiesOf, isRemoved } from '../model/record.ts'
+import { copiesOf, hasHomeOn, isRemoved } from '../model/record.ts'
 import { type Cluster, currentReport, nodeOf, sicknessOf } from '../schedule/cluster.ts'
 import { poolReportOf } from '../schedule/standby/choosing.ts'
 
@@ -19,7 +19,7 @@ export type Treatment = 'pass' | 'wait' | 'refused'
 /** Returns what a host does with answers under a record that a leader has confirmed. Null stands for no record. */
 export function treatmentOf(project: Project | null, node: string): Treatment {
   if (project === null || project.homes.length === 0 || hasHandedOver(project, node)) return 'pass'
-  if (!project.homes.some((home) => home.node === node)) return 'refused'
+  if (!hasHomeOn(project, node)) return 'refused'
   if (isBeingTakenOver(project)) return 'wait'
   const { writes = 'alone' } = project.standby ?? {}
   return writes === 'alone' ? 'pass' : 'wait'

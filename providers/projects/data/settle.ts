@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { DataPlace, Home, Project } from '../model/project.ts'
-import { without } from '../model/record.ts'
+import { hasHomeOn, without } from '../model/record.ts'
 import { noteRestoreElsewhere } from './account/notes.ts'
 import type { DataHost } from './data-host.ts'
 import { syncDisks } from './file-systems.ts'
@@ -80,7 +80,7 @@ export async function updateMarks(
   }
   let { used } = before
   // A copy that keeps running through a change of the placement does not open its data again.
-  if (used !== null && project.homes.some((each) => each.node === node)) {
+  if (used !== null && hasHomeOn(project, node)) {
     const noted = withPlacementOf(project, used)
     if (noted.isPerCopy !== used.isPerCopy) steps.push(() => marks.write(name, 'used', noted, signal))
     used = noted

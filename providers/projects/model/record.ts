@@ -38,6 +38,11 @@ export function sourcesOf(project: Project): readonly string[] {
   return [...new Set([project.follows?.source ?? [], mountedBy(liveVersions(project))].flat())]
 }
 
+/** Tells whether a host has local data that the project uses. A former home does not count. */
+export function hasHomeOn({ homes }: Pick<Project, 'homes'>, node: string): boolean {
+  return homes.some((home) => home.node === node)
+}
+
 /** Returns the assignments of the regular copies, without spares and leaving copies. */
 export function copiesOf(project: Project): readonly Assignment[] {
   return project.assignments.filter(({ role }) => role === undefined)

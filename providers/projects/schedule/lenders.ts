@@ -5,6 +5,7 @@ import { areOverlapping } from '../model/data-keys.ts'
 import { addressOf, projectOf } from '../model/groups.ts'
 import { isPooled } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
+import { hasHomeOn } from '../model/record.ts'
 import type { SharedItem } from '../model/shared-item.ts'
 import type { ProjectShape } from '../model/version.ts'
 import { type Cluster, statusOf } from './cluster.ts'
@@ -17,8 +18,7 @@ import { refused } from './placement-change.ts'
  */
 export function requireNoBorrower(groups: readonly Project[], cluster: Cluster): void {
   for (const lender of groups) {
-    const isAsked = (node: string): boolean =>
-      lender.homes.some((home) => home.node === node) && statusOf(cluster, node) === 'up'
+    const isAsked = (node: string): boolean => hasHomeOn(lender, node) && statusOf(cluster, node) === 'up'
     refuseIfLent(lender, cluster, ({ node }) => !isAsked(node))
   }
 }

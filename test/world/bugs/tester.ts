@@ -20,7 +20,7 @@ export const BUGS: readonly Bug[] = [
     edits: [
       {
         file: 'providers/projects/data/identity/moved.ts',
-        from: 'if (!record.homes.some((home) => home.node === node)) return {}',
+        from: 'if (!hasHomeOn(record, node)) return {}',
         to: '',
       },
     ],

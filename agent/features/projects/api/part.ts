@@ -66,7 +66,8 @@ export function setUpApi(
     targetRules: () => host.views.traefik?.targetRules(),
     floating: () => standingModule().heldAddresses(host),
     urlsOf: (name) => urlsModule().urlsOf(host, name),
-    visit: (name, signal) => visitsModule().visitRoutes(host, ROUTES_REPORT, name, signal),
+    visit: (name, signal) =>
+      visitsModule().visitRoutes(host, { report: ROUTES_REPORT, clusterOf: parts.clusterOf }, name, signal),
     whyUnserved: async (name) =>
       (await import('../serving/domains.ts')).whyUnserved(
         host,

@@ -126,9 +126,7 @@ export function addProjectRoutes(routes: Routes, context: ProjectsContext): void
         context,
         partOf ?? name,
       )
-      const { withCordonNamed } = await import('../serving/cordoned.ts')
-      const visits = await context.visit(partOf ?? name, clientSignal(reply))
-      const routes = withCordonNamed(visits, partOf ?? name, context.clusterOf())
+      const routes = await context.visit(partOf ?? name, clientSignal(reply))
       const unserved = routes.length === 0 ? await context.whyUnserved(partOf ?? name) : undefined
       return { routes, healthyWithinMs, ...(addressFault && { addressFault }), ...(unserved && { unserved }) }
     }),

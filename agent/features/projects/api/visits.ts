@@ -1,4 +1,5 @@
 import { includesRoute } from '../../../../providers/projects/model/route-check.ts'
+import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { type EntryPorts, isGatewayError } from '../../../../providers/traefik/local-request.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import type { Host } from '../../../contract/host.ts'
@@ -6,6 +7,7 @@ import { ownWays } from '../route-check/own-routes.ts'
 import { ANSWER_MS, type Asking, type Reply, repliesTo } from '../route-check/replies.ts'
 import { askServers, mayBeOfMiddleware } from '../route-check/servers.ts'
 import type { Way } from '../route-check/way.ts'
+import { whyCordoned } from '../serving/cordoned.ts'
 import type { RouteAnswers } from './route-answers.ts'
 import { checkedUrlsOf, routerUrls } from './urls.ts'
 
@@ -16,10 +18,10 @@ const OTHERS_MAX = 8
 /** The status of a server that takes only other methods, such as the receiver of a webhook. */
 const NO_GET = 501
 
-/** Asks for the URLs of a project as a visitor would: through the Traefik of this host, or else of another. It never rejects. */
+/** Asks for the URLs of a project as a visitor would, and names the cause if a login or a cordon keeps visitors out. It never rejects. */
 export async function visitRoutes(
   host: Host,
-  report: string,
+  { report, clusterOf }: { readonly report: string; readonly clusterOf: () => Cluster },
   project: string,
   signal: AbortSignal,
 ): Promise<Visit[]> {
@@ -34,6 +36,20 @@ export async function visitRoutes(
       fault: 'is closed',
       closed: finding.detail ?? finding.seen,
     }))
+  const visits = await visitAnywhere(host, report, project, signal)
+  const cordon = whyCordoned(project, clusterOf())
+  return visits.map((visit) =>
+    visit.fault === null || cordon === null ? visit : { ...visit, closed: cordon },
+  )
+}
+
+/** Asks through the Traefik of this host, or else through those of other hosts. */
+async function visitAnywhere(
+  host: Host,
+  report: string,
+  project: string,
+  signal: AbortSignal,
+): Promise<Visit[]> {
   const own = await visitHere(host, project, signal)
   if (own.length > 0) return own
   const others = host.membership
@@ -53,7 +69,7 @@ export async function visitRoutes(
   )
 }
 
-/** The same through the Traefik of this host. Empty if none polls this agent. */
+/** Asks through the Traefik of this host. Empty if none polls this agent. */
 export async function visitHere(
   host: Pick<Host, 'node' | 'views'>,
   project: string,

@@ -15,6 +15,7 @@ import type { Move, Project } from '../../model/project.ts'
 import {
   copiesOf,
   hasDataByHost,
+  hasHomeOn,
   isOnAll,
   isRemoved,
   versionOf,
@@ -315,7 +316,7 @@ function targetOf(
     // A cordon does not keep a project from the host that it is on.
     if (name === source)
       return whyDown(cluster, name) ?? whyUnfit(project.name, project.versions, node, cluster)
-    if (project.homes.some((home) => home.node === name)) return `${name} has another copy`
+    if (hasHomeOn(project, name)) return `${name} has another copy`
     if (on === undefined && copy && name !== copy && replaces?.nodes.includes(name))
       return `the backup is of the copy on ${copy}, and ${name} has the data of another; --on ${name} replaces those`
     return whyNot(source === undefined ? project : withHostReplaced(project, source, name), name, cluster)

@@ -6,7 +6,7 @@
 import { addressOf } from '../../model/groups.ts'
 import { isPooled } from '../../model/pooled.ts'
 import type { DataPlace, Move, Project } from '../../model/project.ts'
-import { isRemoved, recordOn, recordsAtHomes, versionOf, without } from '../../model/record.ts'
+import { hasHomeOn, isRemoved, recordOn, recordsAtHomes, versionOf, without } from '../../model/record.ts'
 import type { SharedItem } from '../../model/shared-item.ts'
 import type { Version } from '../../model/version.ts'
 import { type DataLocations, holds } from '../places.ts'
@@ -77,7 +77,7 @@ export function separatedItems(record: Project, records: readonly Project[]): re
   return (record.shared ?? []).filter(({ key, node: host, other: name, otherKey, lent }) => {
     const other = records.find((each) => each.name === name)
     if (other === undefined || isRemoved(record) || !mounts(other, otherKey)) return false
-    if (!mounts(record, key)) return lent !== undefined && !record.homes.some(({ node }) => node === host)
+    if (!mounts(record, key)) return lent !== undefined && !hasHomeOn(record, host)
     const present = record.homes.flatMap(({ node }) => sharedOn(record, node, [other]))
     return !present.some((item) => item.key === key && item.otherKey === otherKey)
   })

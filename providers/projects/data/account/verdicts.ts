@@ -4,7 +4,7 @@ import { areOverlapping, itemText, splitKey } from '../../model/data-keys.ts'
 import { presentHostOf } from '../../model/pool-contents.ts'
 import { dataHolderOf, epochOf, isPooled, replicasOf } from '../../model/pooled.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
-import { isRemoved, recordOn } from '../../model/record.ts'
+import { hasHomeOn, isRemoved, recordOn } from '../../model/record.ts'
 import { holds } from '../places.ts'
 import { type AccountEntry, type FoundPlace, type Inventory, type Proof, placeId } from './account.ts'
 import { PLACE_STATES } from './states.ts'
@@ -153,8 +153,7 @@ function stateOfPool(found: Placed, all: readonly Placed[], { record, inventorie
 function isConfirmed({ node, role, epochs }: Placed, { record, lacking }: Evidence): boolean {
   if (role !== 'current' || lacking.includes(node)) return false
   // After a restore of the cluster, the record may name data that the project has left since.
-  const isNamed =
-    record === undefined || record.homes.length === 0 || record.homes.some((home) => home.node === node)
+  const isNamed = record === undefined || record.homes.length === 0 || hasHomeOn(record, node)
   return isNamed && (epochs === undefined || epochs.live.includes(epochs.newest))
 }
 
@@ -175,9 +174,7 @@ function whyNeeded(
     newer.some((each) => each.keys.some((other) => areOverlapping(other, key)))
   const lacked = keys.find((key) => !isCovered(key))
   if (newer.length === 0 || lacked !== undefined) {
-    const asked = record?.homes.length
-      ? silent.filter((each) => record.homes.some((home) => home.node === each))
-      : silent
+    const asked = record?.homes.length ? silent.filter((each) => hasHomeOn(record, each)) : silent
     if (asked.length > 0) return `${asked.join(', ')} did not confirm that the newer data exist`
     return newer.length === 0
       ? 'no host has newer data'

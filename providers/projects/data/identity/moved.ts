@@ -7,6 +7,7 @@ import { adding } from '../../model/amendment.ts'
 import { itemText, splitKey } from '../../model/data-keys.ts'
 import { isPooled } from '../../model/pooled.ts'
 import type { FolderMove, Project } from '../../model/project.ts'
+import { hasHomeOn } from '../../model/record.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { placesOfMark } from '../marks.ts'
 import { type DataLocations, holds, placeText, usualPlace, withoutEnd } from '../places.ts'
@@ -65,7 +66,7 @@ function judgePlain(facts: FolderFacts, name: Name, before: string): Partial<Fol
   // A first deploy adopts the folder anyway.
   if (record === undefined || found !== null) return {}
   // A move to another host has set the data aside here, so the folder of this deploy is only a checkout.
-  if (!record.homes.some((home) => home.node === node)) return {}
+  if (!hasHomeOn(record, node)) return {}
   if (owners.length > 0 || !isGone(facts, key, { path: before })) return {}
   if (!hasFiles(seen)) return judgeLost(facts, name, before)
   if (isAccepted) return { moves: movesOf(facts, before, path) }

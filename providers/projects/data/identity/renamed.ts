@@ -7,7 +7,7 @@ import { itemText } from '../../model/data-keys.ts'
 import { groupsOf, projectOf } from '../../model/groups.ts'
 import { isPooled } from '../../model/pooled.ts'
 import type { DataPlace } from '../../model/project.ts'
-import { isRemoved } from '../../model/record.ts'
+import { hasHomeOn, isRemoved } from '../../model/record.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { holds, placeText, usualPlace } from '../places.ts'
 import { type FolderFacts, type FolderVerdict, isOwn, type Name, recordedPlaces } from './facts.ts'
@@ -76,7 +76,7 @@ export function judgeRenaming(
       'whose data are in the pool of a standby',
       `To give it the name "${name}", first deploy with --name ${whole} --no-standby, ${thenDeploy}`,
     )
-  if (record?.homes.length && !record.homes.some((home) => home.node === node))
+  if (record?.homes.length && !hasHomeOn(record, node))
     return refuse(`whose data are on ${record.homes[0]?.node}`, `To begin without them, add --adopt ${node}`)
   if (record !== undefined && (record.wanted === 'running' || record.move !== null))
     return refuse(

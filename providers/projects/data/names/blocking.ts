@@ -58,7 +58,7 @@ export async function blockNames(
   const { blocked, kept, shown, used } = marks
   if (project.move !== null) return
   if (blocked && homeOf(project, node) !== undefined) {
-    await freeBlockedNames(host, name, signal)
+    await deleteBlockers(host, name, signal)
     return host.marks.erase(name, 'blocked', signal)
   }
   const has = (places: DataLocations | undefined, place: DataPlace): boolean =>
@@ -73,24 +73,25 @@ export async function blockNames(
   const paths = pathsOf(wanted.map(([, place]) => place))
   const folder = project.folders?.[node] ?? '/'
   const disk = paths.length > 0 ? await lookAtDisk(host, { own: [folder, ...paths] }, signal) : null
-  const isFree = async (place: DataPlace): Promise<boolean> => {
-    if ('volume' in place) return (await storage.volume(place.volume, signal)) === null
+  const isBlocker = (target: string | undefined): boolean => target?.startsWith(nowhereOf(name, '')) === true
+  const stateOf = async (place: DataPlace): Promise<'free' | 'blocked' | 'taken'> => {
+    if ('volume' in place) {
+      const found = await storage.volume(place.volume, signal)
+      return found === null ? 'free' : isBlocker(found.Options?.device) ? 'blocked' : 'taken'
+    }
     const [top, seen] = [disk?.sightings[folder], disk?.sightings[place.path]]
-    return (
+    if (isBlocker(seen?.resolved)) return 'blocked'
+    const isFree =
       seen?.content === 'missing' && top?.content !== 'missing' && seen.detours.length === top?.detours.length
-    )
+    return isFree ? 'free' : 'taken'
   }
-  // An attempt that was interrupted has left blockers without a mark, which nothing would ever delete.
-  const isUnmarked = async (place: DataPlace): Promise<boolean> =>
-    'volume' in place
-      ? (await storage.volume(place.volume, signal))?.Options?.device?.startsWith(nowhereOf(name, '')) ===
-        true
-      : disk?.sightings[place.path]?.resolved.startsWith(nowhereOf(name, '')) === true
   const free: typeof wanted = []
+  // An attempt that was interrupted has left blockers without a mark, which nothing would ever delete.
   const unmarked: typeof wanted = []
   for (const entry of wanted) {
-    if (await isUnmarked(entry[1])) unmarked.push(entry)
-    else if (await isFree(entry[1])) free.push(entry)
+    const state = await stateOf(entry[1])
+    if (state === 'free') free.push(entry)
+    if (state === 'blocked') unmarked.push(entry)
   }
   if (free.length + unmarked.length === 0) return
   const holder = homes[0]?.node ?? ''
@@ -111,13 +112,28 @@ export async function blockNames(
 }
 
 /**
- * Deletes the blockers of `blockNames`, once the project has come here or has been removed. The mark keeps the names that somebody has
+ * Deletes the blockers of `blockNames`, once the project has been removed. The mark keeps the names that somebody has
  * used meanwhile, so that the list of the project's data still has them.
  */
 export async function freeBlockedNames(host: DataHost, project: string, signal: AbortSignal): Promise<void> {
   const { storage, marks } = host
+  const blocked = await deleteBlockers(host, project, signal)
+  if (blocked === null) return
+  const used = []
+  for (const entry of Object.entries(blocked)) if (await storage.has(entry[1], signal)) used.push(entry)
+  if (used.length === 0) await marks.erase(project, 'blocked', signal)
+  else await marks.write(project, 'blocked', { places: Object.fromEntries(used) }, signal)
+}
+
+/** Deletes the blockers that the mark lists, and returns all names of that mark; null if there is no mark. */
+async function deleteBlockers(
+  host: DataHost,
+  project: string,
+  signal: AbortSignal,
+): Promise<DataLocations | null> {
+  const { storage, marks } = host
   const { blocked } = await marks.read(project, signal)
-  if (!blocked) return
+  if (!blocked) return null
   const places = Object.values(blocked.places)
   for (const place of places)
     if (
@@ -132,9 +148,5 @@ export async function freeBlockedNames(host: DataHost, project: string, signal: 
     return target.startsWith(nowhereOf(project, '')) ? { name, target } : []
   })
   if (links.length > 0) await helperOf(host).run('unlinkNames', [links], signal)
-  const used = []
-  for (const entry of Object.entries(blocked.places))
-    if (await storage.has(entry[1], signal)) used.push(entry)
-  if (used.length === 0) await marks.erase(project, 'blocked', signal)
-  else await marks.write(project, 'blocked', { places: Object.fromEntries(used) }, signal)
+  return blocked.places
 }
