@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util'
+import { positive, runMain, UsageError } from '../command-line.ts'
 import { fc } from '../fast-check.ts'
 import { BINARY_RECORD_PROPERTIES } from './decoders/binary-records.ts'
 import { CATALOG_PROPERTIES, floodCatalog, hurtCatalog } from './decoders/catalog.ts'
@@ -63,7 +64,6 @@ const DECODER_PROPERTIES: readonly NamedProperty[] = [
   ...TUNNEL_PROPERTIES,
   ...CATALOG_PROPERTIES,
 ]
-const USAGE = 64
 
 interface Settings {
   readonly ms: number
@@ -81,15 +81,6 @@ interface Result {
   decoded: number
   readonly statuses: Record<string, number>
   readonly findings: string[]
-}
-
-class UsageError extends Error {}
-
-function positive(text: string, flag: string): number {
-  const number = Number(text)
-  if (!(number > 0) || !Number.isFinite(number))
-    throw new UsageError(`${flag} takes a number greater than 0, not ${text}`)
-  return number
 }
 
 async function run({ ms, seed, runs, classes, routes }: Settings): Promise<Result> {
@@ -211,11 +202,4 @@ async function main(args: string[]): Promise<number> {
   return findings.length === 0 ? 0 : 1
 }
 
-try {
-  process.exitCode = await main(process.argv.slice(2))
-} catch (error) {
-  const isUsage =
-    error instanceof UsageError || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS')
-  process.stderr.write(`${isUsage ? (error as Error).message : (error as Error).stack}\n`)
-  process.exitCode = isUsage ? USAGE : 1
-}
+await runMain(main)

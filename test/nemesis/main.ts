@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { NemesisError } from './errors.ts'
+import { environmentOf, positive, runMain, stopSignal, tell, UsageError } from '../command-line.ts'
 import type { Fault } from './fault.ts'
 import { FAULTS } from './faults.ts'
 import type { Program } from './nodes.ts'
@@ -45,19 +45,7 @@ interface Settings {
 }
 
 function usage(message: string): never {
-  throw new NemesisError('NEM_USAGE', message)
-}
-
-function positive(text: string, flag: string): number {
-  const number = Number(text)
-  if (!(number > 0) || !Number.isFinite(number)) usage(`${flag} takes a number greater than 0, not ${text}`)
-  return number
-}
-
-function setting(text: string): [string, string] {
-  const at = text.indexOf('=')
-  if (at < 1) usage(`--env takes NAME=VALUE, not ${text}`)
-  return [text.slice(0, at), text.slice(at + 1)]
+  throw new UsageError(message)
 }
 
 function settingsOf(values: Values): Settings {
@@ -79,7 +67,7 @@ function settingsOf(values: Values): Settings {
       executable === undefined
         ? { path: process.execPath, args: [resolve(ROOT, 'agent/main.ts')] }
         : { path: resolve(executable), args: [] },
-    env: Object.fromEntries(values.env.map(setting)),
+    env: environmentOf(values.env),
   }
 }
 
@@ -117,19 +105,10 @@ async function main(args: string[]): Promise<number> {
     return 0
   }
   const { minutes, sizes, seed, faults, program, env } = settingsOf(values)
-  const stop = new AbortController()
-  // The first signal asks for an orderly end, which may wait for the end of a round. The second ends at once.
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    process.on(signal, () => {
-      if (stop.signal.aborted) process.exit(130)
-      process.stderr.write(`${signal}: ending after this round; once more ends at once\n`)
-      stop.abort()
-    })
-  }
+  const signal = stopSignal('round')
   const results: RunResult[] = []
   for (const nodes of sizes) {
     const ms = (minutes * 60_000) / sizes.length
-    const tell = (line: string) => process.stderr.write(`${line}\n`)
     const result = await runNemesis({
       nodes,
       faults,
@@ -138,7 +117,7 @@ async function main(args: string[]): Promise<number> {
       seed,
       ms,
       tell,
-      signal: stop.signal,
+      signal,
       keep: values.keep,
     })
     results.push(result)
@@ -150,11 +129,4 @@ async function main(args: string[]): Promise<number> {
 }
 
 process.on('exit', endEverything)
-try {
-  process.exitCode = await main(process.argv.slice(2))
-} catch (error) {
-  const isUsage =
-    error instanceof NemesisError || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS')
-  process.stderr.write(`${isUsage ? (error as Error).message : (error as Error).stack}\n`)
-  process.exitCode = isUsage ? 64 : 1
-}
+await runMain(main)

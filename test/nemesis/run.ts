@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { UsageError } from '../command-line.ts'
 import { Random } from '../sim/random.ts'
 import { mountSmallDisk, type SmallDisk } from '../small-disk.ts'
 import { type AccessCounts, setUpAccess } from './access-workload.ts'
-import { NemesisError } from './errors.ts'
 import type { Fault } from './fault.ts'
 import { Leadership } from './leadership.ts'
 import { LeaseObserver } from './lease-observer.ts'
@@ -146,7 +146,7 @@ class Run {
 
   async run(): Promise<RunResult> {
     const { tell, signal, ms } = this.#options
-    if (this.#faults.length === 0) throw new NemesisError('NEM_USAGE', 'none of these faults can happen here')
+    if (this.#faults.length === 0) throw new UsageError('none of these faults can happen here')
     await this.#nodes.start()
     tell(`${this.#nodes.places.length} nodes are ready after ${this.#seconds()} s; files in ${this.#folder}`)
     const operator = await setUpAccess(this.#nodes)

@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util'
+import { environmentOf, positive, runMain, stopSignal, tell, UsageError } from '../../command-line.ts'
 import { FAULTS, type Fault } from './faults.ts'
 import { findPrograms, type Programs } from './programs.ts'
 import { judgeEnd, runFault } from './round.ts'
@@ -40,22 +41,6 @@ interface Wanted {
   readonly env: Readonly<Record<string, string>>
 }
 
-/** Wrongly asked for. */
-class UsageError extends Error {}
-
-function positive(text: string, flag: string, whole: boolean): number {
-  const number = Number(text)
-  if (!(number > 0) || !Number.isFinite(number) || (whole && !Number.isInteger(number)))
-    throw new UsageError(`${flag} takes a ${whole ? 'whole ' : ''}number greater than 0, not ${text}`)
-  return number
-}
-
-function setting(text: string): [string, string] {
-  const at = text.indexOf('=')
-  if (at < 1) throw new UsageError(`--env takes NAME=VALUE, not ${text}`)
-  return [text.slice(0, at), text.slice(at + 1)]
-}
-
 function faultsNamed(names: string): readonly Fault[] {
   return names.split(',').map((name) => {
     const fault = FAULTS.find((one) => one.name === name)
@@ -63,8 +48,6 @@ function faultsNamed(names: string): readonly Fault[] {
     return fault
   })
 }
-
-const tell = (line: string) => process.stderr.write(`${line}\n`)
 
 /** Fault after fault until the time is over, or something is wrong. */
 async function run(wanted: Wanted, signal: AbortSignal): Promise<LongResult> {
@@ -142,38 +125,24 @@ async function main(args: string[]): Promise<number> {
     return 0
   }
   const wanted = {
-    minutes: positive(values.minutes, '--minutes', false),
+    minutes: positive(values.minutes, '--minutes'),
     faults: faultsNamed(values.faults),
     timing: {
-      ttl: positive(values.ttl, '--ttl', true),
-      loopWait: positive(values['loop-wait'], '--loop-wait', true),
-      retryTimeout: positive(values['retry-timeout'], '--retry-timeout', true),
+      ttl: positive(values.ttl, '--ttl', { isWhole: true }),
+      loopWait: positive(values['loop-wait'], '--loop-wait', { isWhole: true }),
+      retryTimeout: positive(values['retry-timeout'], '--retry-timeout', { isWhole: true }),
     },
-    env: Object.fromEntries(values.env.map(setting)),
+    env: environmentOf(values.env),
   }
   const programs = findPrograms()
   if (typeof programs === 'string') {
     tell(programs)
     return 1
   }
-  const stop = new AbortController()
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    process.on(signal, () => {
-      if (stop.signal.aborted) process.exit(130)
-      tell(`${signal}: ending after this fault; once more ends at once`)
-      stop.abort()
-    })
-  }
-  const result = await run({ programs, ...wanted }, stop.signal)
+  const signal = stopSignal('fault')
+  const result = await run({ programs, ...wanted }, signal)
   process.stdout.write(`${values.json ? JSON.stringify(result, null, 2) : longText(result)}\n`)
   return result.wrong.length === 0 ? 0 : 1
 }
 
-try {
-  process.exitCode = await main(process.argv.slice(2))
-} catch (error) {
-  const isUsage =
-    error instanceof UsageError || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS')
-  tell((isUsage ? (error as Error).message : (error as Error).stack) ?? String(error))
-  process.exitCode = isUsage ? 64 : 1
-}
+await runMain(main)

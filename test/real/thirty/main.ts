@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
+import { environmentOf, runMain, stopSignal, tell, UsageError } from '../../command-line.ts'
 import { executable } from '../executable.ts'
 import { enterNamespace, isInNamespace, namespacesUnavailable } from './namespaces.ts'
 import { endEverything, runFleet } from './run.ts'
@@ -42,19 +43,11 @@ Progress goes to standard error. Exit code 0: passed; 1: something is wrong, and
 
 const SAMPLE_MS = 60_000
 
-class UsageError extends Error {}
-
 function number(text: string, flag: string, min: number): number {
   const value = Number(text)
   if (!(value >= min) || !Number.isFinite(value))
     throw new UsageError(`${flag} takes a number from ${min} on, not ${text}`)
   return value
-}
-
-function setting(text: string): [string, string] {
-  const at = text.indexOf('=')
-  if (at < 1) throw new UsageError(`--env takes NAME=VALUE, not ${text}`)
-  return [text.slice(0, at), text.slice(at + 1)]
 }
 
 function chosenSteps(only: string | undefined) {
@@ -113,7 +106,7 @@ async function main(args: string[]): Promise<number> {
     repetitions: number(values.repeat, '--repeat', 1),
     patienceMs: number(values.patience, '--patience', 1) * 1000,
     steps: chosenSteps(values.only),
-    env: Object.fromEntries(values.env.map(setting)),
+    env: environmentOf(values.env),
     keep: values.keep,
     seed: number(values.seed, '--seed', 0),
   } as const
@@ -121,16 +114,7 @@ async function main(args: string[]): Promise<number> {
   // Before the namespace, in which no loopback interface is up: the build needs one.
   const path = values.executable === undefined ? await executable() : resolve(values.executable)
   if (network === 'namespaces' && !isInNamespace()) return enterNamespace()
-  const stop = new AbortController()
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    process.on(signal, () => {
-      if (stop.signal.aborted) process.exit(130)
-      process.stderr.write(`${signal}: ending after this step; once more ends at once\n`)
-      stop.abort()
-    })
-  }
-  const tell = (line: string): void => void process.stderr.write(`${line}\n`)
-  const { signal } = stop
+  const signal = stopSignal('step')
   if (soakMs !== null) {
     const result = await runSoak({
       ...options,
@@ -149,11 +133,4 @@ async function main(args: string[]): Promise<number> {
 }
 
 process.on('exit', endEverything)
-try {
-  process.exitCode = await main(process.argv.slice(2))
-} catch (error) {
-  const isUsage =
-    error instanceof UsageError || (error as { code?: string }).code?.startsWith('ERR_PARSE_ARGS')
-  process.stderr.write(`${isUsage ? (error as Error).message : (error as Error).stack}\n`)
-  process.exitCode = isUsage ? 64 : 1
-}
+await runMain(main)
