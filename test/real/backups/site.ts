@@ -22,12 +22,7 @@ export async function openSite(t, { hasPools = false } = {}) {
   await cluster.addFounders(['n1', 'n2', 'n3'], (name) => ({
     env: {
       CONSTELLATION_HTTP_SOCKET: join(cluster.folder, `${name}.sock`),
-      ...(name in engines && {
-        CONSTELLATION_PROVIDERS_DOCKER: 'true',
-        CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engines[name].socket,
-        CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-        CONSTELLATION_PROJECTS_DATA_DIR: dataDir(name),
-      }),
+      ...(name in engines && engines[name].projectsEnv(dataDir(name))),
     },
   }))
   if (hasPools) for (const engine of Object.values(engines)) await shareMounts(engine)

@@ -65,6 +65,16 @@ export class RealEngine {
     this.#logFile = join(this.folder, 'log')
   }
 
+  /** Returns the variables with which an agent runs projects on this engine. */
+  projectsEnv(dataDir = join(this.folder, 'projects')): Record<string, string> {
+    return {
+      CONSTELLATION_PROVIDERS_DOCKER: 'true',
+      CONSTELLATION_PROVIDERS_DOCKER_SOCKET: this.socket,
+      CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
+      CONSTELLATION_PROJECTS_DATA_DIR: dataDir,
+    }
+  }
+
   /** @throws Error with the end of the engine's log if it does not start */
   async start(): Promise<void> {
     const [program, args, env] = this.product === 'docker' ? this.#dockerd() : this.#podman()

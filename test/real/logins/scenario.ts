@@ -50,10 +50,7 @@ await t.test(
         CONSTELLATION_PROVIDERS_TRAEFIK_RETRIES: 'true',
         CONSTELLATION_PROVIDERS_TRAEFIK_GRACE: '2s',
         CONSTELLATION_PROVIDERS_TRAEFIK_DOMAIN: 'example.test',
-        CONSTELLATION_PROVIDERS_DOCKER: 'true',
-        CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-        CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-        CONSTELLATION_PROJECTS_DATA_DIR: join(engine.folder, 'projects'),
+        ...engine.projectsEnv(),
       },
     }))
     await Promise.all([engine.start().then(() => engine.load()), cluster.start()])

@@ -40,10 +40,7 @@ void t.test(
         CONSTELLATION_HTTP_SOCKET: join(cluster.folder, `${name}.sock`),
         CONSTELLATION_FILES_COPIES: String(name !== 'n2'),
         ...(name === 'n1' && {
-          CONSTELLATION_PROVIDERS_DOCKER: 'true',
-          CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-          CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-          CONSTELLATION_PROJECTS_DATA_DIR: join(engine.folder, 'projects'),
+          ...engine.projectsEnv(),
           CONSTELLATION_PROJECTS_ADMISSION_COMMAND: admission,
         }),
       },

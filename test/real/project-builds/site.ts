@@ -27,10 +27,7 @@ export async function openSite(t: Test) {
   await cluster.addFounders(['n1', 'n2'], (name) => ({
     env: {
       CONSTELLATION_HTTP_SOCKET: join(cluster.folder, `${name}.sock`),
-      CONSTELLATION_PROVIDERS_DOCKER: 'true',
-      CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engines[name as 'n1'].socket,
-      CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-      CONSTELLATION_PROJECTS_DATA_DIR: join(engines[name as 'n1'].folder, 'projects'),
+      ...engines[name as 'n1'].projectsEnv(),
     },
   }))
   const home = engines.caller.folder

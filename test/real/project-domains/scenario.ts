@@ -38,10 +38,7 @@ await t.test('an agent with Docker, Traefik and a CA', { timeout: 270_000 }, asy
       CONSTELLATION_CERTIFICATES_CA_FILE: ca.serverRootFile,
       CONSTELLATION_PROVIDERS_REACH_TUNNELS: 'true',
       CONSTELLATION_PROVIDERS_TRAEFIK_DOMAIN: 'example.test',
-      CONSTELLATION_PROVIDERS_DOCKER: 'true',
-      CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-      CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-      CONSTELLATION_PROJECTS_DATA_DIR: join(engine.folder, 'projects'),
+      ...engine.projectsEnv(),
     },
   }))
   await Promise.all([engine.start().then(() => engine.load()), cluster.start()])

@@ -46,12 +46,7 @@ export async function openShop(t: Test) {
   await cluster.addFounders(['n1', 'n2'], (name) => ({
     env: {
       CONSTELLATION_HTTP_SOCKET: join(cluster.folder, `${name}.sock`),
-      ...(name === 'n1' && {
-        CONSTELLATION_PROVIDERS_DOCKER: 'true',
-        CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-        CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-        CONSTELLATION_PROJECTS_DATA_DIR: join(engine.folder, 'projects'),
-      }),
+      ...(name === 'n1' && engine.projectsEnv()),
     },
   }))
   await Promise.all([engine.start().then(() => engine.load()), cluster.start()])

@@ -101,10 +101,7 @@ export async function startHosts(
       CONSTELLATION_HTTP_SOCKET: join(cluster.folder, `${name}.sock`),
       CONSTELLATION_MESH_BEHIND_NAT: String(place !== server),
       CONSTELLATION_NODE_META: `zone=${at < 2 ? 'a' : 'b'}`,
-      CONSTELLATION_PROVIDERS_DOCKER: 'true',
-      CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-      CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-      CONSTELLATION_PROJECTS_DATA_DIR: join(cluster.folder, `${name}-projects`),
+      ...engine.projectsEnv(join(cluster.folder, `${name}-projects`)),
     }
     const joining = place === server ? { bootstrapExpect: 1 } : { join: [`${server.ip}:7946`] }
     const agent = await cluster.add(name, {

@@ -34,10 +34,7 @@ const socket = join(cluster.folder, 'n1.sock')
 await cluster.addFounders(['n1'], () => ({
   env: {
     CONSTELLATION_HTTP_SOCKET: socket,
-    CONSTELLATION_PROVIDERS_DOCKER: 'true',
-    CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-    CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-    CONSTELLATION_PROJECTS_DATA_DIR: join(engine.folder, 'projects'),
+    ...engine.projectsEnv(),
   },
 }))
 await Promise.all([registry.start(), engine.load(), cluster.start()])

@@ -59,10 +59,7 @@ export async function openSite(t: Test) {
     env: {
       CONSTELLATION_HTTP_SOCKET: join(cluster.folder, `${name}.sock`),
       CONSTELLATION_PROVIDERS_REACH_TUNNELS: 'true',
-      CONSTELLATION_PROVIDERS_DOCKER: 'true',
-      CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engines[name].socket,
-      CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-      CONSTELLATION_PROJECTS_DATA_DIR: join(engines[name].folder, 'projects'),
+      ...engines[name].projectsEnv(),
     },
   }))
   for (const each of Object.values(engines)) {

@@ -73,12 +73,7 @@ async function newCluster(t: Test) {
     env: {
       CONSTELLATION_LOG_LEVEL: 'trace',
       CONSTELLATION_HTTP_SOCKET: join(cluster.folder, `${name}.sock`),
-      ...(name === 'n1' && {
-        CONSTELLATION_PROVIDERS_DOCKER: 'true',
-        CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-        CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-        CONSTELLATION_PROJECTS_DATA_DIR: join(cluster.folder, 'projects'),
-      }),
+      ...(name === 'n1' && engine.projectsEnv(join(cluster.folder, 'projects'))),
     },
   }))
   await Promise.all([cluster.start(), engine.start().then(() => engine.load())])

@@ -36,12 +36,7 @@ void t.test('a project mounts and follows a source', { timeout: 390_000 }, async
     env: {
       CONSTELLATION_HTTP_SOCKET: join(cluster.folder, `${name}.sock`),
       CONSTELLATION_FILES_COPIES: String(name !== 'n2'),
-      ...(name === 'n1' && {
-        CONSTELLATION_PROVIDERS_DOCKER: 'true',
-        CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-        CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-        CONSTELLATION_PROJECTS_DATA_DIR: join(engine.folder, 'projects'),
-      }),
+      ...(name === 'n1' && engine.projectsEnv()),
     },
   }))
   await Promise.all([cluster.start(), engine.start().then(() => engine.load())])

@@ -29,12 +29,7 @@ export async function openSite(t: Test) {
   execFileSync('mount', ['--bind', hostsFile, '/etc/hosts'])
   const root = certificate(cluster.folder, 'root')
   const pair = certificate(cluster.folder, NAME, root, `DNS:${NAME},IP:127.0.0.1`)
-  const ofN1 = {
-    CONSTELLATION_PROVIDERS_DOCKER: 'true',
-    CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-    CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-    CONSTELLATION_PROJECTS_DATA_DIR: join(engine.folder, 'projects'),
-  }
+  const ofN1 = engine.projectsEnv()
   const ofN2 = {
     CONSTELLATION_TLS_CERT_FILE: pair.cert,
     CONSTELLATION_TLS_KEY_FILE: pair.key,

@@ -37,10 +37,7 @@ export async function startHosts(t: Test) {
   await cluster.addFounders(['n1', 'n2'], (name) => ({
     env: {
       CONSTELLATION_HTTP_SOCKET: join(folder, `${name}.sock`),
-      CONSTELLATION_PROVIDERS_DOCKER: 'true',
-      CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engines[name].socket,
-      CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-      CONSTELLATION_PROJECTS_DATA_DIR: join(folder, `${name}-projects`),
+      ...engines[name].projectsEnv(join(folder, `${name}-projects`)),
       ...(name === 'n1' && { CONSTELLATION_PROJECTS_TRAEFIK_METRICS: `http://${METRICS}/metrics` }),
     },
   }))

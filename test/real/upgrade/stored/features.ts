@@ -23,10 +23,7 @@ secrets: { password: { external: true } }
 export function projectHostEnv(engine: RealEngine, socket: string): Record<string, string> {
   return {
     CONSTELLATION_HTTP_SOCKET: socket,
-    CONSTELLATION_PROVIDERS_DOCKER: 'true',
-    CONSTELLATION_PROVIDERS_DOCKER_SOCKET: engine.socket,
-    CONSTELLATION_PROVIDERS_DOCKER_PROJECTS: 'true',
-    CONSTELLATION_PROJECTS_DATA_DIR: join(engine.folder, 'projects'),
+    ...engine.projectsEnv(),
   }
 }
 
