@@ -64,15 +64,27 @@ t.test('every help begins with examples, fits 80 columns, and loses no sentence 
     t.strictSame(
       {
         beginsWithExamples: head.split('\n').length <= 4 && examples.startsWith('Examples:\n  $ '),
+        // `event NAME` is the usual spelling of `event fire NAME`.
+        showsItself: examples.includes(`constellation ${path.replace('event fire', 'event')}`),
         tooWide: tooWide(short.replace(examples, '')),
         lost: sentences.filter((each) => !short.replace(/\s+/g, ' ').includes(each)),
         unlisted: childrenOf(command)
           .map((each) => each.name())
           .filter((name) => !commandsIn(short).includes(name)),
       },
-      { beginsWithExamples: true, tooWide: [], lost: [], unlisted: [] },
+      { beginsWithExamples: true, showsItself: true, tooWide: [], lost: [], unlisted: [] },
       path,
     )
+  }
+})
+
+t.test('every command takes --help, and prints its help', async (t) => {
+  // `help --all` has changed how the commands of the other program print.
+  const fresh = buildProgram(FEATURES, io)
+  for (const { path, short } of all) {
+    const asked = fresh.parseAsync([...path.split(' '), '--help'], { from: 'user' })
+    const exitCode = await asked.catch((error) => error.exitCode)
+    t.strictSame([exitCode, written.splice(0).join('')], [0, short], path)
   }
 })
 
