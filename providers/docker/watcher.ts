@@ -55,6 +55,8 @@ interface Dirty {
    * hangs does not delay the others.
    */
   readonly isRetry: boolean
+  /** The last event said that the container has been removed. */
+  readonly isRemoved?: boolean
 }
 
 const RESYNC_MS = 60_000
@@ -244,7 +246,7 @@ export class DockerWatcher {
     const isDue = known !== undefined && known.dueMs <= now
     const dueMs = isDue ? known.dueMs : Math.min(now + delayMs, firstMs + this.#options.debounceMsMax)
     const again = (known?.again ?? false) || (product === 'podman' && action === 'health_status')
-    this.#dirty.set(id, { firstMs, dueMs, again, isRetry: false })
+    this.#dirty.set(id, { firstMs, dueMs, again, isRetry: false, isRemoved: action === 'destroy' })
     if (this.#dirty.size > DIRTY_MAX) {
       this.#dirty.clear()
       this.#resyncAtMs = now
@@ -269,6 +271,12 @@ export class DockerWatcher {
 
   async #lookAtDirty(signal: AbortSignal): Promise<void> {
     const now = this.#with.timers.now()
+    // A container that was removed before its first inspection has changed nothing. Most helpers for data are that brief.
+    for (const [id, { isRemoved }] of this.#dirty) {
+      if (!isRemoved || this.#containers.has(id)) continue
+      this.#dirty.delete(id)
+      this.#stops.inspected(id)
+    }
     const due = [...this.#dirty].filter(([, { dueMs }]) => dueMs <= now)
     if (due.length === 0) return
     for (const [id, { again }] of due) {

@@ -3,7 +3,7 @@ import { DockerMetrics } from '../../../providers/docker/metrics.ts'
 import { DockerWatcher } from '../../../providers/docker/watcher.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { memoryLog } from '../../discovery/health/fixtures.ts'
-import { CHECKED, LocalEngine } from '../../world/local-engine.ts'
+import { CHECKED, IDLE, LocalEngine } from '../../world/local-engine.ts'
 import { t } from '../../world/tap.ts'
 
 /** Starts a watcher, once `prepare` has set up its engine. */
@@ -70,6 +70,21 @@ t.test('looks only at the container an event is about, when nothing more is hear
   state.changes = 0
   await sleep(200)
   t.same([asked(), state.changes], [['a'], 1])
+})
+
+t.test('a container that has come and gone unseen causes neither a question nor a change', async (t) => {
+  const { docker, asked, state, names } = await watching()
+  for (const name of ['brief', 'lasting']) await docker.ask(`POST /containers/create?name=${name}`, IDLE)
+  await sleep(100)
+  await docker.ask('DELETE /containers/brief')
+  await sleep(250)
+  asked()
+  state.changes = 0
+  await sleep(1000)
+  t.same([asked(), state.changes, names()], [[], 0, ['lasting']])
+  await docker.ask('DELETE /containers/lasting')
+  await sleep(310)
+  t.same([state.changes, names()], [1, []], 'the end of one that was seen is a change')
 })
 
 t.test('a container that is never quiet is looked at all the same', async (t) => {
