@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs'
 import { open, rename, statfs, writeFile } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { collectDefaultMetrics, Registry } from 'prom-client'
 import t from 'tap'
 import type { Host } from './kernel/host.ts'
 import type { World } from './kernel/world.ts'
@@ -127,6 +128,23 @@ t.test('the seed decides all that is random', async (t) => {
     ).digest()
   t.equal(await drawn(1), await drawn(1))
   t.not(await drawn(1), await drawn(2))
+})
+
+t.test('the metrics of a process do not depend on the real one', async (t) => {
+  const texts: string[] = []
+  const measure = async () => {
+    const register = new Registry()
+    collectDefaultMetrics({ register })
+    texts.push(await register.metrics())
+  }
+  await simulate(measure)
+  await simulate(measure)
+  t.equal(texts[0], texts[1])
+})
+
+t.test('a trace does not tell where the checkout is', async (t) => {
+  const { trace } = await simulate(async (world) => world.note('scene', String(new Error().stack)))
+  t.match(trace.join('\n'), / at test\/world\/faults\.test\.ts:/)
 })
 
 t.test('what the world lacks fails the scene, even if the caller catches the error', async (t) => {

@@ -4,6 +4,9 @@ import { Events } from './events.ts'
 import { Host } from './host.ts'
 import { Network } from './network.ts'
 
+/** Stack traces begin their files with this, which must not make the traces of two checkouts differ. */
+const CHECKOUT = new URL('../../../', import.meta.url).href
+
 /** Simulated hosts, the wires between them, and one virtual time. The seed decides all that is left to chance. */
 export class World {
   readonly seed: number
@@ -34,7 +37,7 @@ export class World {
 
   note(who: string, text: string): void {
     const prefix = `${(this.events.nowMs / 1000).toFixed(4)} ${who} `
-    for (const line of text.trimEnd().split('\n')) this.trace.push(prefix + line)
+    for (const line of text.replaceAll(CHECKOUT, '').trimEnd().split('\n')) this.trace.push(prefix + line)
   }
 
   /** Ends the scene with this error, whoever catches it. */

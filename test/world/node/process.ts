@@ -1,4 +1,5 @@
 import os from 'node:os'
+import v8 from 'node:v8'
 import { Files } from '../kernel/files.ts'
 import type { Process } from '../kernel/process.ts'
 import { systemError } from '../kernel/system-error.ts'
@@ -61,6 +62,15 @@ export function replaceProcess(): void {
       return true
     },
   })
+  // Real figures would change the length of `/metrics`, and so the time that it takes to send.
+  replace(process, {
+    cpuUsage: () => ({ user: 0, system: 0 }),
+    memoryUsage: () => ({ rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 }),
+    getActiveResourcesInfo: () => [],
+    _getActiveHandles: () => [],
+    _getActiveRequests: () => [],
+  })
+  replace(v8, { getHeapSpaceStatistics: () => [] })
   // libp2p shares its locks with worker threads, of which a simulated process has none.
   replace(globalThis, { BroadcastChannel: () => Object.assign(new EventTarget(), { unref() {} }) })
   replace(os, {
