@@ -233,11 +233,11 @@ export class Files {
   #place(path: string, syscall: string, follows: boolean): Place {
     if (path === '') throw fileError('ENOENT', syscall, path)
     const absolute = path.startsWith('/') ? path : `${this.cwd}/${path}`
-    const [, pid, inner = '/'] = BEHIND_ROOT.exec(absolute) ?? []
-    const other = pid === undefined ? undefined : this.ofProcess(Number(pid))
-    if (other !== undefined)
+    const behind = BEHIND_ROOT.exec(absolute)
+    const other = behind && this.ofProcess(Number(behind[1]))
+    if (behind && other)
       return Object.assign(new Files(other.mounts, this.user), { ofProcess: other.ofProcess }).#place(
-        inner,
+        behind[2] ?? '/',
         syscall,
         follows,
       )
@@ -251,7 +251,8 @@ export class Files {
       if (directory === undefined) throw fileError('ENOENT', syscall, path)
       if (directory.kind !== 'directory') throw fileError('ENOTDIR', syscall, path)
       this.#demand(directory, X_OK, syscall, path)
-      if (Buffer.byteLength(name) > NAME_BYTES_MAX) throw fileError('ENAMETOOLONG', syscall, path)
+      if (3 * name.length > NAME_BYTES_MAX && Buffer.byteLength(name) > NAME_BYTES_MAX)
+        throw fileError('ENAMETOOLONG', syscall, path)
       const entry = directory.entries.get(name)
       if (name === '..') for (const each of [names, inodes]) each.pop()
       else if (entry?.kind === 'link' && (follows || left.length > 0)) {
