@@ -5,10 +5,14 @@ import { existsSync } from 'node:fs'
 import { open, rename, statfs, writeFile } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { collectDefaultMetrics, Registry } from 'prom-client'
 import t from 'tap'
+import { until } from '../until.ts'
 import type { Host } from './kernel/host.ts'
+import { currentProcess } from './kernel/process.ts'
 import type { World } from './kernel/world.ts'
+import { LocalEngine } from './local-engine.ts'
 import { simulate } from './simulate.ts'
 
 function booted(world: World, name = 'a'): Host {
@@ -145,6 +149,48 @@ t.test('the metrics of a process do not depend on the real one', async (t) => {
 t.test('a trace does not tell where the checkout is', async (t) => {
   const { trace } = await simulate(async (world) => world.note('scene', String(new Error().stack)))
   t.match(trace.join('\n'), / at test\/world\/faults\.test\.ts:/)
+})
+
+t.test('a call that Docker gets without HTTP fares under faults as one over HTTP does', async (t) => {
+  const outcomesOf = async (path: string) => {
+    const outcomes: unknown[] = []
+    await simulate(async () => {
+      const { docker, engine, calls } = await LocalEngine.start()
+      const { signal } = new AbortController()
+      const note = (call: Promise<unknown>) =>
+        call.then(
+          () => outcomes.push('answered'),
+          ({ code }) => outcomes.push(code),
+        )
+      const ask = () =>
+        note(
+          engine.use(signal, ({ modem }, abortSignal) =>
+            promisify(modem.dial).call(modem, { method: 'GET', path, abortSignal }),
+          ),
+        )
+      await ask()
+      const mend = docker.fail(/^/)
+      await ask()
+      mend()
+      calls.length = 0
+      const release = docker.hang()
+      await ask()
+      outcomes.push(calls.length)
+      release()
+      await sleep(1)
+      outcomes.push(calls.length)
+      docker.hang()
+      await Promise.all([ask(), sleep(1).then(() => docker.crash())])
+      await ask()
+      await until(() => docker.ask('GET /_ping'))
+      Object.assign(currentProcess().files, { user: { uid: 1000, gid: 1000 } })
+      await ask()
+    })
+    return outcomes.join(' ')
+  }
+  const expected = 'answered DKR_REFUSED DKR_TIMEOUT 0 1 DKR_UNREACHABLE DKR_UNREACHABLE DKR_DENIED'
+  t.equal(await outcomesOf('/_ping'), expected, 'over HTTP')
+  t.equal(await outcomesOf('/info'), expected, 'without it')
 })
 
 t.test('what the world lacks fails the scene, even if the caller catches the error', async (t) => {

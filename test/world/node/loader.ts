@@ -16,8 +16,15 @@ const OLDER_LEVEL = {
   from: 'OWN_LEVEL}/',
   to: 'process.env.SIMULATED_LEVEL ?? OWN_LEVEL}/',
 }
+/** `programs/docker/hand-over.ts` must learn which socket a call is for. */
+const ENGINE_SOCKET = {
+  file: 'discovery/health/probes/docker-modem.ts',
+  from: "socketPath: 'engine'",
+  to: "socketPath: address.path ?? 'engine'",
+}
 /** The others are the bug of this run, if `bugs/hunt.ts` has started it. */
-const EDITS: Bug['edits'] = [OLDER_LEVEL, ...JSON.parse(process.env.TEST_EDITS ?? '[]')]
+const EDITS: Bug['edits'] = [OLDER_LEVEL, ENGINE_SOCKET, ...JSON.parse(process.env.TEST_EDITS ?? '[]')]
+const LOADED = new Map<string, unknown>()
 
 /** Stands for an object of which each process has its own, and makes that on first use. */
 function ofEachProcess<T extends object>(make: () => T): T {
@@ -35,7 +42,8 @@ function ofEachProcess<T extends object>(make: () => T): T {
 
 /** Loads a module without letting real time pass. A module is shared by all processes, so it is evaluated outside the world. */
 function loaderFor(url: string): (specifier: string) => unknown {
-  return (specifier) => outside(() => createRequire(url)(specifier))
+  return (specifier) =>
+    LOADED.getOrInsertComputed(`${url} ${specifier}`, () => outside(() => createRequire(url)(specifier)))
 }
 
 function adapted(file: string, source: string): string {

@@ -25,6 +25,7 @@ export interface Call<Body = object> {
  */
 export type Routes = Readonly<Record<string, (call: Call<never>) => unknown>>
 
+type Streams = Pick<Call, 'request' | 'hijacked' | 'stream'>
 type SendHead = (status: number, headers: OutgoingHttpHeaders) => Writable
 
 interface Route {
@@ -33,8 +34,15 @@ interface Route {
   readonly handle: Routes[string]
 }
 
-/** Makes the server of the Engine API. Each request waits for `admit`, which gets its method and path, and may throw a Refusal. */
-export function apiServer(engine: Engine, table: Routes, admit: (line: string) => Promise<void>): Server {
+/** The Engine API of one daemon. */
+export interface Api {
+  readonly server: Server
+  /** Answers a request for a route that neither reads nor writes a stream. `sent` and the second result are JSON or empty. */
+  call(method: string, url: string, sent: string): Promise<readonly [status: number, text: string]>
+}
+
+/** Each request waits for `admit`, which gets its method and path, and may throw a Refusal. */
+export function apiOf(engine: Engine, table: Routes, admit: (line: string) => Promise<void>): Api {
   const { world } = engine.host
   const routes = Object.entries(table).map(([key, handle]): Route => {
     const [line = '', parameters = ''] = key.split('?')
@@ -42,13 +50,9 @@ export function apiServer(engine: Engine, table: Routes, admit: (line: string) =
     return { pattern, parameters: parameters.split('&'), handle }
   })
 
-  async function dispatch(call: Pick<Call, 'request' | 'hijacked' | 'stream'>): Promise<unknown> {
-    const { url = '', method, headers } = call.request
+  async function dispatch(method: string, url: string, sent: string, streams: Streams): Promise<unknown> {
     const { pathname, searchParams } = new URL(url, 'http://engine')
     const line = `${method} ${decodeURIComponent(pathname).replace(/^\/v[\d.]+/, '')}`
-    const isJson = headers['content-type'] === 'application/json'
-    const sent = isJson ? await text(call.request).catch(() => null) : ''
-    if (sent === null) throw new Refusal(400, 'unexpected EOF')
     const body = JSON.parse(sent || '{}')
     const route = routes.find(({ pattern }) => pattern.test(line)) ?? world.refuse(`${line} of Docker`)
     // dockerode repeats the fields of a body in the query.
@@ -57,7 +61,24 @@ export function apiServer(engine: Engine, table: Routes, admit: (line: string) =
         world.refuse(`the parameter ${name} of ${line}`)
     await admit(line)
     const id = route.pattern.exec(line)?.[1] ?? ''
-    return route.handle({ ...call, engine, id, query: Object.fromEntries(searchParams), body: body as never })
+    return route.handle({
+      engine,
+      id,
+      query: Object.fromEntries(searchParams),
+      body: body as never,
+      ...streams,
+    })
+  }
+
+  async function call(method: string, url: string, sent: string): ReturnType<Api['call']> {
+    const stream = (): never => world.refuse(`${url} of Docker without HTTP: add it to hand-over.ts`)
+    try {
+      const result = await dispatch(method, url, sent, { request: null as never, hijacked: null, stream })
+      return result === undefined ? [204, ''] : [200, JSON.stringify(result)]
+    } catch (error) {
+      const { status, message } = Refusal.from(error)
+      return [status, JSON.stringify({ message })]
+    }
   }
 
   async function answer(request: IncomingMessage, hijacked: Duplex | null, send: SendHead): Promise<void> {
@@ -66,7 +87,10 @@ export function apiServer(engine: Engine, table: Routes, admit: (line: string) =
     const json = (status: number, value: unknown): unknown =>
       send(status, { 'content-type': 'application/json' }).end(JSON.stringify(value))
     try {
-      const result = await dispatch({ request, hijacked, stream })
+      const { method = '', url = '', headers } = request
+      const sent = headers['content-type'] === 'application/json' ? await text(request).catch(() => null) : ''
+      if (sent === null) throw new Refusal(400, 'unexpected EOF')
+      const result = await dispatch(method, url, sent, { request, hijacked, stream })
       if (opened === undefined) json(result === undefined ? 204 : 200, result)
     } catch (error) {
       const { status, message } = Refusal.from(error)
@@ -75,7 +99,7 @@ export function apiServer(engine: Engine, table: Routes, admit: (line: string) =
     }
   }
 
-  return createServer((request, response) => {
+  const server = createServer((request, response) => {
     answer(request, null, (status, headers) => {
       response.writeHead(status, headers).flushHeaders()
       return response.on('error', () => {})
@@ -89,4 +113,5 @@ export function apiServer(engine: Engine, table: Routes, admit: (line: string) =
       return socket
     }).catch((error) => world.fail(error))
   })
+  return { server, call }
 }

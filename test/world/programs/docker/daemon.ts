@@ -1,9 +1,10 @@
 import { once } from 'node:events'
-import type { Server } from 'node:http'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
+import type { Listener } from '../../kernel/network.ts'
 import type { Process } from '../../kernel/process.ts'
-import { apiServer } from './api.ts'
+import { type Api, apiOf } from './api.ts'
 import type { Engine } from './engine.ts'
+import { takeCallsWithoutHttp } from './hand-over.ts'
 import { restore, stop } from './life-cycle.ts'
 import { demandKnown } from './requests.ts'
 import { ARCHIVE_ROUTES } from './routes/archives.ts'
@@ -47,8 +48,8 @@ export async function runDaemon(
     ...VOLUME_ROUTES,
     ...NETWORK_ROUTES,
   }
-  const server = apiServer(engine, routes, (line) => restored.then(() => admit(line)))
-  const close = listen(process, server)
+  const api = apiOf(engine, routes, (line) => restored.then(() => admit(line)))
+  const close = listen(process, api)
   await Promise.all([restored, terminated])
   close()
   engine.isShuttingDown = true
@@ -66,12 +67,14 @@ function hasLiveRestore({ files, host }: Process): boolean {
  * The socket belongs to systemd and outlives the daemon, so a container that has mounted it also reaches the next daemon. Returns the
  * function that refuses new connections.
  */
-function listen({ files, atEnd }: Process, server: Server): () => void {
+function listen(daemon: Process, { server, call }: Api): () => void {
+  const { files, atEnd } = daemon
   const socket = lookAt(files, SOCKET) ?? files.create(SOCKET, 'socket', 0o660, 'listen')
   const own = `${SOCKET}.daemon`
   server.listen(own)
   Object.assign(socket, { gid: DOCKER_GID, mode: 0o660, listener: files.find(own, 'listen').listener })
   files.remove(own, 'unlink')
+  takeCallsWithoutHttp(socket.listener as Listener, daemon, call)
   const close = (): void => void Object.assign(socket, { listener: null })
   atEnd.add(close)
   return close
