@@ -1,31 +1,20 @@
-import t from 'tap'
 import { EngineNetworks } from '../../../providers/networks/engine-networks.ts'
-
-/** Detaches the only container of a network. The engine refuses that, and then reports this state. */
-function detachRefused(state: string): Promise<unknown[]> {
-  const container = {
-    Id: 'a',
-    Labels: {},
-    State: { Status: 'exited' },
-    NetworkSettings: { Networks: { back: {} } },
-  }
-  const disconnect = async (): Promise<never> => {
-    container.State.Status = state
-    throw new Error('refused')
-  }
-  const client = {
-    listContainers: async () => [container],
-    getContainer: () => ({ inspect: async () => structuredClone(container) }),
-    getNetwork: () => ({ disconnect }),
-  }
-  const networks = new EngineNetworks({ use: (signal, call) => call(client, signal) })
-  return Array.fromAsync(networks.detachAll('back', new AbortController().signal))
-}
+import { IDLE, LocalEngine } from '../../world/local-engine.ts'
+import { t } from '../../world/tap.ts'
 
 t.test(
   'a container that another group removes meanwhile does not fail the change of a network',
   async (t) => {
-    t.same(await detachRefused('removing'), [])
-    await t.rejects(detachRefused('exited'), /refused/)
+    const { docker, engine } = await LocalEngine.start()
+    await docker.ask('POST /networks/create', { Name: 'back' })
+    await docker.ask('POST /containers/create?name=web', { ...IDLE, HostConfig: { NetworkMode: 'back' } })
+    const detach = () =>
+      Array.fromAsync(new EngineNetworks(engine).detachAll('back', new AbortController().signal))
+    const mend = docker.fail(/disconnect$/, 'refused')
+    await t.rejects(detach(), /refused/)
+    mend()
+    docker.before(/disconnect$/, () => Object.assign(docker.container('web'), { isRemoving: true }))
+    docker.fail(/disconnect$/, 'refused')
+    t.same(await detach(), [])
   },
 )

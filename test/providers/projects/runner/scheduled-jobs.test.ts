@@ -1,6 +1,8 @@
-import { Readable } from 'node:stream'
-import t from 'tap'
+import { once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { COMPOSE_LABELS } from '../../../../providers/docker/labels/compose-labels.ts'
 import { dataChanges } from '../../../../providers/projects/data/changes.ts'
+import { LABELS } from '../../../../providers/projects/model/project.ts'
 import { CopyContext } from '../../../../providers/projects/runner/copy-context.ts'
 import { Interruptions } from '../../../../providers/projects/runner/exec/interruptions.ts'
 import { runJob } from '../../../../providers/projects/runner/exec/job-run.ts'
@@ -8,36 +10,30 @@ import { awaitOtherGroups } from '../../../../providers/projects/runner/update/o
 import { unmetDependencies, upstreamOf } from '../../../../providers/projects/schedule/dependencies.ts'
 import { begun } from '../../../../providers/projects/schedule/deploy.ts'
 import { systemClock } from '../../../../runtime/clock.ts'
+import { until } from '../../../until.ts'
+import { LocalEngine } from '../../../world/local-engine.ts'
+import type { Image } from '../../../world/programs/docker/image.ts'
+import { t } from '../../../world/tap.ts'
 
 const NEVER = new AbortController().signal
 const TICK = { name: 'tick', isJob: true, schedule: { cron: '@daily', timeZone: 'UTC', timeoutMs: 5_000 } }
 
-/** Runs a job whose program exits with 0. `meanwhile` changes the engine during the run. */
-async function run(meanwhile: object = {}, fields: object = {}, require = async (): Promise<void> => {}) {
-  const world = { bridge: 'a', action: 'die', containers: [], kept: null, nowMs: Date.now() }
-  const client = {
-    listContainers: async () => world.containers,
-    listNetworks: async () => [{ Name: 'bridge', Id: world.bridge }],
-    info: async () => ({ SystemTime: new Date(world.nowMs).toISOString() }),
-    getEvents: async ({ until }) => {
-      if (until * 1000 > world.nowMs + 60_000) throw new Error('the engine does not answer in time')
-      return Readable.from([JSON.stringify({ Type: 'container', Action: world.action, id: 'c1' })])
-    },
-    createContainer: async ({ _body }) => {
-      world.containers = [{ Id: 'c1', Labels: _body.Labels }]
-      return { id: 'c1' }
-    },
-    getContainer: (Id: string) => ({
-      inspect: async () => ({
-        Id,
-        Config: { ...world.containers[0] },
-        HostConfig: {},
-        NetworkSettings: {},
-        State: { Status: 'exited', ExitCode: 0 },
-      }),
-      remove: async () => world.containers.pop(),
-    }),
-  }
+/** Exits with 0, after 3 s or at SIGTERM. */
+const TICK_IMAGE: Image = {
+  programs: {
+    '/bin/tick': (_, { handlers }) => Promise.race([sleep(3000), once(handlers, 'SIGTERM')]).then(() => 0),
+  },
+  config: { Cmd: ['tick'] },
+}
+const RUN = 'shop-tick-run-a1'
+
+/** Runs a job whose program exits with 0. `meanwhile` acts on the engine during the run. */
+async function run(
+  { docker, engine }: LocalEngine,
+  { meanwhile = (): unknown => null, fields = {}, require = async () => {} } = {},
+) {
+  let kept = null
+  docker.addImage('tick:1', TICK_IMAGE)
   const project = {
     ...begun('shop', null),
     current: 1,
@@ -47,53 +43,59 @@ async function run(meanwhile: object = {}, fields: object = {}, require = async 
     ...fields,
   }
   const context = new CopyContext(
-    { node: 'n1', folders: {}, saved: { now: { project, containers: {} } }, records: () => [] },
     {
-      engine: {
-        use: (_signal, call) => call(client),
-        start: async () => Object.assign(world, meanwhile),
-        stop: async () => {},
-      },
+      node: 'n1',
+      folders: {},
+      saved: { now: { project, containers: {} } },
+      records: () => [],
+      lifetime: NEVER,
+    },
+    {
+      engine,
       admission: { require },
       isRecoveredElsewhere: () => false,
       timers: systemClock,
       fence: { labels: () => ({}) },
       data: { requireLent: async () => {}, open: async () => ({}) },
       clusterNetworks: { peek: () => null },
-      logs: { keep: async (_project, { mask }) => Object.assign(world, { kept: mask('done') }) },
+      logs: { keep: async (_project, { mask }) => (kept = mask('done')) },
     },
   )
   context.versions.open = async () => ({
     version: { images: {} },
     services: [{ name: 'tick', placed: [], joins: [] }],
   })
-  context.versions.create = async () => {}
+  const Labels = { [COMPOSE_LABELS.project]: 'shop', [LABELS.oneOff]: RUN }
+  context.versions.create = () =>
+    docker.ask(`POST /containers/create?name=${RUN}-template`, { Image: 'tick:1', Labels })
+  void until(() => docker.container(RUN).isUp).then(meanwhile, () => {})
   const end = await runJob(context, { id: 'a1', service: 'tick', dueMs: 0, timeoutMs: 5_000 }, null, NEVER)
-  return { ...end, kept: world.kept }
+  return { ...end, kept }
 }
 
 t.test('exit code 0 is a success only if nothing has stopped the run', async (t) => {
-  t.same(await run(), { exitCode: 0, text: '', kept: 'done' })
-  t.match(await run({ action: 'stop' }), { exitCode: null, text: /stopped through Docker/ })
-  t.match(await run({ bridge: 'b' }), { exitCode: null, text: /Docker has restarted/ })
+  const local = await LocalEngine.start()
+  const stop = () => local.docker.ask(`POST /containers/${RUN}/stop`)
+  const restart = () => local.host.must(['systemctl', 'restart', 'docker'])
+  t.same(await run(local), { exitCode: 0, text: '', kept: 'done' })
+  t.match(await run(local, { meanwhile: stop }), { exitCode: null, text: /stopped through Docker/ })
+  t.match(await run(local, { meanwhile: restart }), { exitCode: null, text: /Docker has restarted/ })
 })
 
 t.test('a run ends although the clock of the agent is ahead of that of the engine', async (t) => {
-  t.match(await run({ nowMs: Date.now() - 86_400_000 }), { exitCode: 0 })
+  const local = await LocalEngine.startOn('n1')
+  local.host.skewClock(-86_400_000)
+  t.match(await run(local), { exitCode: 0 })
 })
 
 t.test('a run whose image is not admitted does not begin', async (t) => {
-  await t.rejects(
-    run({}, {}, () => Promise.reject(new Error('not admitted'))),
-    /not admitted/,
-  )
+  const require = () => Promise.reject(new Error('not admitted'))
+  await t.rejects(run(await LocalEngine.start(), { require }), /not admitted/)
 })
 
 t.test('a run that a stop has overtaken does not begin', async (t) => {
-  await t.rejects(
-    run({}, { wanted: 'stopped', assignments: [{ node: 'n1', version: null, isGuarded: false }] }),
-    /project was stopped/,
-  )
+  const fields = { wanted: 'stopped', assignments: [{ node: 'n1', version: null, isGuarded: false }] }
+  await t.rejects(run(await LocalEngine.start(), { fields }), /project was stopped/)
 })
 
 t.test('a restart is told that a backup waits for a job', async (t) => {

@@ -1,24 +1,19 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { pino } from 'pino'
-import t from 'tap'
 import type { Host } from '../../../../../agent/contract/host.ts'
 import { CpuLoad, offerCpu } from '../../../../../agent/features/projects/wiring/cpu-load.ts'
 import { NodeReports } from '../../../../../discovery/mesh/reports.ts'
 import { LABELS } from '../../../../../providers/projects/model/project.ts'
 import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 import { content, Model } from '../../../../providers/projects/schedule/model.ts'
+import { LocalEngine } from '../../../../world/local-engine.ts'
+import { t } from '../../../../world/tap.ts'
 
 t.test('the scheduler asks the hosts of a project that scales by load, and no others', async (t) => {
-  let nowMs = 0
-  let asked = 0
-  const docker = {
-    listContainers: async () => {
-      asked++
-      return [{ Id: 'a', Labels: { [LABELS.project]: 'shop' } }]
-    },
-    getContainer: () => ({
-      stats: async () => ({ cpu_stats: { cpu_usage: { total_usage: nowMs * 0.4e6 } } }),
-    }),
-  }
+  const local = await LocalEngine.start()
+  const container = await local.run('web', { Labels: { [LABELS.project]: 'shop' } })
+  container.load = 0.4
+  local.calls.length = 0
   const mesh = {
     id: 'p1',
     request: () => Promise.reject(new Error('no other node is asked')),
@@ -27,10 +22,8 @@ t.test('the scheduler asks the hosts of a project that scales by load, and no ot
   const host = {
     reports: new NodeReports({ mesh }),
     membership: { members: () => [{ id: 'p1', name: 'n1', status: 'alive' }] },
-    views: {
-      containers: { engine: { use: (_: unknown, call: (client: unknown) => unknown) => call(docker) } },
-    },
-    clock: { now: () => nowMs },
+    views: { containers: { engine: local.engine } },
+    clock: { now: () => performance.now() },
     log: pino({ level: 'silent' }),
   } as unknown as Host
   const model = new Model().deploy(content('a')).pass(10)
@@ -38,16 +31,19 @@ t.test('the scheduler asks the hosts of a project that scales by load, and no ot
   const store = { projects: { values } } as unknown as ProjectStore
   offerCpu(host, store)
   const load = new CpuLoad(host, store)
-  const measure = (): Promise<boolean> => {
-    nowMs += 10_000
+  const measure = async (): Promise<boolean> => {
+    await sleep(10_000)
     return load.measure(new AbortController().signal)
   }
-  t.same([await measure(), asked], [false, 0])
+  t.same([await measure(), local.calls], [false, []])
   values.set(
     'shop',
     model.deploy(content('a'), { placement: { copies: { min: 1, max: 2 }, cpu: 70 } }).record,
   )
   t.same([await measure(), load.of('shop')], [true, new Map()], 'one report tells no load')
   await measure()
-  t.same(load.of('shop'), new Map([['n1', 40]]))
+  t.same(
+    [...load.of('shop')].map(([node, percent]) => [node, percent.toFixed(1)]),
+    [['n1', '40.0']],
+  )
 })
