@@ -37,7 +37,7 @@ export class Claims {
     const { running } = await watch.services()
     const wanted = (await watch.detail(project))?.summary.wanted
     const own = running.filter((each) => each.project === project.name)
-    const isTrue = wanted === 'running' ? runs(project, own) : own.length === 0 || project.isDisturbed
+    const isTrue = wanted === 'running' ? runs(project, own) : own.length === 0
     const found = own.map(({ service, host }) => `${service} on ${host}`).join(', ') || 'nothing'
     return isTrue ? [] : [violation('claims', 'done', `"${words}" prints "${line}", and ${found} runs`)]
   }

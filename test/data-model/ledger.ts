@@ -27,7 +27,7 @@ export interface Entry {
   finds: readonly Find[]
 }
 
-/** Periodic snapshots, and those with replaced data, are thinned out by routine. */
+/** Periodic snapshots, and those with replaced data, are thinned out by routine (standby.md, "Snapshots"). */
 const THINNED = /\/snapshots\/(?![^/]*(unsent|trash))/
 /** The sections of a prompt with the places that stay. */
 const SPARING = /^(Spares|Keeps):.*(\n .*)*/gm

@@ -1,4 +1,7 @@
-/* Which markers each volume and folder must have. It knows nothing of where the product keeps them. */
+/*
+ * Which markers each volume and folder must have. It knows nothing of where the product keeps them. Wherever the tester allows more than
+ * one outcome, a comment names the page in docs/reference/projects that states this behaviour.
+ */
 
 import type { Identity, Mount, Spec } from './compose.ts'
 
@@ -18,13 +21,11 @@ export interface Store {
   host: string | null
   /** The projects that have been seen to work on it. Another one may find nothing under its name. */
   users: readonly string[]
-  /** The projects that a recovery has given a copy of their own. The model does not follow those copies. */
+  /** The projects that a recovery has given a copy of their own. The model does not follow those copies (data.md, "When the host of shared data is lost"). */
   readonly separated: Set<string>
-  /** The user has done something that may have deleted it. */
+  /** The user has done something that may have deleted it: a prune of what no anchor protects, or `recreate`. */
   mayBeGone: boolean
   wasDisposable?: boolean
-  /** When a project that had it as disposable was last removed. Its versions no longer tell that. */
-  disposableUntilMs?: number
   /** The last entry of its history that a project with `--confirm-writes` has acknowledged. */
   confirmed?: { readonly project: string; readonly index: number }
 }
@@ -42,9 +43,9 @@ export interface Project extends Identity {
   isVisited?: boolean
   /** The highest number of a password that its files have had. */
   lastPassword: number
-  /** Plain Compose has touched its containers, so the agent may replace them at any time. */
+  /** Plain Compose has touched its containers, so the agent may replace them at any time, also during a refused command. */
   isDisturbed: boolean
-  /** The result of `projects stop` has said that `docker system prune` would delete its data. */
+  /** The result of `projects stop` has said that `docker system prune` would delete its data (data.md, "Docker's prune commands"). */
   isWarnedOfPrune: boolean
   /** Its versions by number, oldest first, with the data as each has left them, and when. */
   readonly versions: Map<number, { readonly spec: Spec; left: Contents; leftAtMs: number }>
@@ -53,11 +54,11 @@ export interface Project extends Identity {
   dumped: readonly string[]
   /** The hosts on which something else has its port. */
   readonly blocked: Set<string>
-  /** As `HOST VOLUME`: the names of which a result has said that they belong to something else. */
+  /** As `HOST VOLUME`: the names of which a result has said that they belong to something else (data.md, "The names follow the data"). */
   readonly takenNames: Set<string>
-  /** As `HOST STORE`: what a first deploy keeps and does not use, since it was disposable or the user has chosen another host. */
+  /** As `HOST STORE`: what a first deploy keeps and does not use, since it was disposable or the user has chosen another host (the same section). */
   readonly unusedNames: Set<string>
-  /** As `HOST STORE`: the names under which the user has put data. Those need not lead to the live data. */
+  /** As `HOST STORE`: the names under which the user has put data. Those need not lead to the live data (the same section). */
   readonly meddledNames: Set<string>
   /** What `remove --volumes` has taken, until the project runs again. */
   trashed?: Contents
@@ -168,7 +169,7 @@ export class Model {
     store.possible = either(store.possible, more)
   }
 
-  /** A takeover may lose the writes from this time on. With `keepsConfirmed` it may lose none that the project has acknowledged. */
+  /** A takeover may lose the writes from this time on. With `keepsConfirmed` it may lose none that the project has acknowledged (standby.md, "Takeover"). */
   allowLossSince(project: Project, fromMs: number, { keepsConfirmed = false } = {}): void {
     for (const store of this.storesOf(project)) {
       const first = keepsConfirmed && store.confirmed?.project === project.name ? store.confirmed.index : 0

@@ -50,7 +50,7 @@ export interface Sighting {
   readonly host: string
   readonly store: string
   readonly markers: Markers
-  /** The service is in another group than the main one, whose volumes have names of their own. */
+  /** The service is in another group than the main one, whose volumes have names of their own (groups.md, "Names"). */
   readonly isInGroup?: boolean
 }
 

@@ -26,7 +26,7 @@ const COMMAND_SECONDS_MAX = 240
 /** The exit codes of a change that may still come about: the product's own, and that of `timeout`. */
 const OPEN = [75, 124]
 const PROGRESS = /^ {2}n\d {2}|^Failed: /m
-/** The change has come about, and its version lacks a login that the route keeps. The rule `login` judges that route. */
+/** The change has come about, and its version lacks a login that the route keeps (domains.md, "A route keeps its guard"). The rule `login` judges that route. */
 const DONE_BUT_CLOSED = /^Failed: (.*, but )?(\S+|a route) is closed: /m
 /** The commands that a colleague who may only operate can give. */
 const OPERATING = /^projects (stop|start|rollback|backup) p\S+( \d+)?( --yes)? *$/
@@ -174,6 +174,8 @@ export class Play {
   async change(project: Project, words: string, effect: Effect = {}): Promise<Change> {
     const [{ model, watch, visitor }, { spec, contents, interruption, isByColleague }] = [this, effect]
     const [left, stateBefore] = [model.contentsOf(project), await this.#state(project)]
+    // The product may change a project that should run and is down at any moment.
+    const isAtRest = project.mustRun || (await watch.detail(project))?.summary.wanted === 'stopped'
     const isDeploy = words.startsWith('deploy ')
     // The steps of the hosts tell a deploy that has failed from one that was refused.
     const isVerbose = isDeploy && this.cluster.hasVerboseDeploy
@@ -195,14 +197,13 @@ export class Play {
     this.outcomes.push(result.isDone ? 'done' : isOpen ? 'open' : isRefused ? 'refused' : 'failed')
     if (isRefused) retireAgain?.()
     if (isRefused) await visitor.keepOut(project, paused)
-    if (isRefused && project.mustRun)
-      this.report(...judgeRefusal(words, stateBefore, await this.#state(project)))
+    if (isRefused && isAtRest) this.report(...judgeRefusal(words, stateBefore, await this.#state(project)))
     const detail = await watch.atRest(project)
     if (contents !== undefined && (result.isDone || isOpen)) {
       model.setBack(project, contents)
       if (isOpen) for (const [id, possible] of left) model.allow(model.store(id), possible)
     }
-    // A start on the data that the user has asked for is no fault, even if the product then goes back.
+    // A start on the data that the user has asked for is no fault, even if the product then goes back (backups.md, "A restore whose start fails").
     for (const [id, possible] of contents ?? []) this.allowAtStart(id, possible)
     // A deploy can fail in its conversion after its version has been rolled out.
     const hasTakenEffect = result.isDone || isOpen || isDeploy
@@ -240,7 +241,7 @@ export class Play {
     )
     const { look, violations } = await this.watch.settle(this.#before, rules)
     this.report(...violations.map((each) => ({ ...each, rule: meant(each.rule) })))
-    // What a full disk keeps down must come back when there is room again.
+    // A service needs room to start. What a full disk keeps down must come back when there is room again.
     const excused = this.cluster.hasFullDisk ? this.projects.filter(({ mustRun }) => mustRun) : []
     this.watch.enterSeen(look)
     if (this.#options.rules.includes('listed')) await audit(this, look)
@@ -255,6 +256,7 @@ export class Play {
     await checkSealed(this)
     checkServers(this)
     const running = this.cluster.hasFullDisk ? [] : this.projects.filter(({ mustRun }) => mustRun)
+    // A drained host gets no requests (placement.md, "Cordon and drain").
     const cordoned = running.filter(({ name }) => {
       const copies = look.running.filter(({ project, service }) => project === name && service === 'db')
       return copies.length > 0 && copies.every(({ host }) => host === this.cluster.drained)
@@ -273,8 +275,6 @@ export class Play {
     isDone: boolean,
   ): void {
     if (detail === null) {
-      for (const { store, isDisposable } of [...project.versions.values()].flatMap(({ spec }) => spec.mounts))
-        if (isDisposable) this.model.store(store).disposableUntilMs = Date.now()
       this.model.setDeployed(project, null)
       return
     }

@@ -3,13 +3,22 @@
 import type { BackupList } from '../../../agent/features/projects/api/backups/answers.ts'
 import type { PoolSnapshotList } from '../../../agent/features/projects/api/standby-answers.ts'
 import { isInFuture } from '../../../providers/projects/model/backups/dates.ts'
+import { readOrEmpty } from '../../../runtime/read.ts'
 import { dirOf, writeByHand } from '../meddling.ts'
-import { type Backup, heldBetween, mountsOf, type Project } from '../model.ts'
-
+import {
+  type Backup,
+  type Contents,
+  either,
+  heldBetween,
+  mountsOf,
+  type Possible,
+  type Project,
+} from '../model.ts'
+import { onHost } from '../observe.ts'
 import { type ProjectOperation, storesIn, when } from '../operation.ts'
 import { violation } from '../oracle.ts'
 import type { Play, Result } from '../play.ts'
-import { failingIf, holderOf, maybeFailing, otherHost } from './projects.ts'
+import { failingIf, holderOf, maybeFailing, otherHost, stop } from './projects.ts'
 
 /** A snapshot is dated some time before or after the moment that it shows. */
 const SNAPSHOT_SLACK_MS = 10_000
@@ -44,11 +53,17 @@ export const BACKUPS = {
       return failingIf(play, project, how, () => restore(play, project, backup, flags))
     },
   },
-  /** `snapshot a restore|delete PERCENT`: the snapshot at that place in the list. */
+  /** `snapshot a restore|delete PERCENT [stopped]`: the snapshot at that place in the list. With `stopped`, the user first stops the project. */
   snapshot: {
     weight: ({ isDeployed, hasStandby }) => when(isDeployed && hasStandby, 4),
-    draw: (_, dice) => [dice.pick(['restore', 'delete']), dice.pick(['0', '50', '99'])],
-    async run(play, project, verb, percent) {
+    draw(sketch, dice) {
+      const [verb, percent] = [dice.pick(['restore', 'delete']), dice.pick(['0', '50', '99'])]
+      // The next steps then meet restored data on which nothing has started.
+      const stops = verb === 'restore' && percent !== '99' && sketch.versions % 2 === 0
+      sketch.isStopped ||= stops
+      return [verb, percent, ...(stops ? ['stopped'] : [])]
+    },
+    async run(play, project, verb, percent, how) {
       if (project.deployed === null) return false
       const listed = await play.command(project, `projects snapshots ${project.name} --json`)
       if (!listed.isDone) return false
@@ -57,32 +72,40 @@ export const BACKUPS = {
       if (snapshot === undefined) return false
       if (verb === 'delete')
         return play.change(project, `projects snapshots ${project.name} --delete ${snapshot.id}`)
-      const atMs = Date.parse(snapshot.at)
-      // Unsent writes are dated by the return of their host, and a wrong clock dates anything wrongly.
-      const slackMs =
-        snapshot.kind === 'unsent' || play.cluster.hadWrongClock
-          ? Number.POSITIVE_INFINITY
-          : SNAPSHOT_SLACK_MS
-      const contents = play.model.storesOf(project).map((store) => {
-        const held = heldBetween(store, atMs - slackMs, atMs + slackMs)
-        // The snapshot may be from before the store came into the pool. It must then stay as it is, if a service mounts it.
-        const versions = [...project.versions].filter(([number]) => Math.abs(number - snapshot.version) <= 1)
-        const wasKept =
-          atMs > (store.disposableUntilMs ?? 0) &&
-          versions.every(([, { spec }]) =>
-            spec.mounts.some((each) => each.store === store.id && !each.isDisposable),
-          )
-        const isMounted = mountsOf(project).some((each) => each.store === store.id)
-        const possible = store.possible && [...held, ...store.possible, ...(isMounted ? [] : [''])]
-        return [store.id, wasKept && held.length > 0 ? held : possible] as const
-      })
+      const contents = contentsAfter(play, project, snapshot)
+      if (how === 'stopped') await stop(play, project)
       const words = `projects restore ${project.name} --snapshot ${snapshot.id} --yes`
-      return play.change(project, words, { contents: new Map(contents) })
+      return play.change(project, words, { contents })
     },
   },
 } satisfies Record<string, ProjectOperation>
 
-/** Returns the backup that a plain restore must take. It may pass over those that a wrong clock has dated, and only those. */
+/** Returns what the stores must hold after the restore of a snapshot. Its index on the disk tells which of them it has. */
+function contentsAfter(
+  { cluster, model }: Play,
+  project: Project,
+  { at, kind, places }: PoolSnapshotList['snapshots'][number],
+): Contents {
+  const atMs = Date.parse(at)
+  // Unsent writes are dated by the return of their host, and a wrong clock dates anything wrongly.
+  const slackMs = kind === 'unsent' || cluster.hadWrongClock ? Number.POSITIVE_INFINITY : SNAPSHOT_SLACK_MS
+  const index = readOrEmpty(onHost(cluster.host(places[0].node), `${places[0].path}/items.json`))
+  const keys = Object.keys(JSON.parse(index || '{}'))
+  const contents = model.storesOf(project).map((store): [string, Possible] => {
+    const source = mountsOf(project).find((mount) => mount.store === store.id)?.source
+    // A folder that the user has copied is another item.
+    const name = source?.kind === 'folder' ? (source.dir ?? store.id) : `${store.id}[xy]*`
+    if (keys.some((key) => new RegExp(`[:/-]${name}(/|$)`).test(key))) {
+      const held = heldBetween(store, atMs - slackMs, atMs + slackMs)
+      return [store.id, held.length > 0 ? held : [store.history[0]?.markers ?? '']]
+    }
+    // A later store that no service mounts is left only in the snapshot of the replaced data (standby.md, "Snapshots").
+    return [store.id, source === undefined ? either(store.possible, ['']) : store.possible]
+  })
+  return new Map(contents)
+}
+
+/** Returns the backup that a plain restore must take. It may pass over only those that a wrong clock has dated (backups.md, "A wrong clock"). */
 export async function newestBackup(play: Play, project: Project): Promise<Backup | undefined> {
   const { backups, name } = project
   if (!backups.some(({ isMisdated }) => isMisdated)) return backups.at(-1)
@@ -100,7 +123,7 @@ export async function newestBackup(play: Play, project: Project): Promise<Backup
 
 /** Restores a backup, and checks that no backup is lost by that. */
 export async function restore(play: Play, project: Project, backup: Backup, flags: string): Promise<Result> {
-  // A service starts empty before its dump is loaded.
+  // A service starts empty before its dump is loaded (backups.md, "Dumps").
   for (const id of backup.dumped) play.allowAtStart(id, [''])
   const before = await listedBackups(play, project)
   const result = await play.change(project, `projects restore ${project.name} --yes ${flags}`, backup)

@@ -7,7 +7,8 @@ import type { WhatIfAnswer } from '../../../agent/features/what-if/answers.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
 import { until } from '../../until.ts'
 import type { Cluster } from '../cluster.ts'
-import type { Project } from '../model.ts'
+import type { Find } from '../ledger.ts'
+import { mountsOf, type Project } from '../model.ts'
 import { api, onHost } from '../observe.ts'
 import type { HostOperation } from '../operation.ts'
 import type { Play, Result } from '../play.ts'
@@ -16,7 +17,7 @@ import { newestBackup } from './backups.ts'
 import { writeUntilCut } from './confirm.ts'
 import { restoreApart, reunite } from './separation.ts'
 
-/** By then a standby must have noticed that it lacks an image or a port. */
+/** By then a standby must have noticed that it lacks an image or a port (standby.md, "Checks on the standby"). */
 const NOTICE_MS = 10_000
 /** The cut comes a moment after the forecast, and so it meets another phase of the copying. */
 export const LOSS_SLACK_MS = 6_000
@@ -90,28 +91,7 @@ export const HOSTS = {
       const words =
         { volumes: 'volume prune -f', system: 'system prune -f --volumes' }[what] ??
         'system prune -af --volumes'
-      for (const play of plays) {
-        const { mounted } = await play.watch.services()
-        const guarded = play.projects.flatMap(({ deployed, isWarnedOfPrune, mustRun }) =>
-          isWarnedOfPrune && !mustRun && what !== 'volumes' ? [] : (deployed?.mounts ?? []),
-        )
-        // Docker may delete each volume that the product keeps aside, but nothing in the trash.
-        play.watch.ledger.allowLoss(
-          ({ finds }) =>
-            finds.length > 0 &&
-            finds.every(({ place }) => 'volume' in place.place && place.state !== 'trash'),
-        )
-        // The product answers only for the data that a deployed project mounts.
-        for (const store of play.model.stores.values()) {
-          if (
-            [...mounted, ...guarded].some((each) => each.store === store.id) ||
-            !hosts.some(({ name }) => name === store.host)
-          )
-            continue
-          store.mayBeGone = true
-          play.model.allow(store, [''])
-        }
-      }
+      for (const play of plays) await allowPrune(play, hosts, what)
       for (const host of hosts) {
         const { out, err } = await host.run(`docker ${words}`)
         for (const play of plays) play.log(`${host.name}$ docker ${words}\n${out}${err}`)
@@ -210,10 +190,8 @@ export async function afterReturn(
 ): Promise<void> {
   await cluster.whole()
   await forEach(plays, async (play, project) => {
-    // It cannot come back by itself if it has been taken over by a host on which its port is taken.
-    const hosts = (await play.watch.atRest(project))?.summary.hosts ?? []
-    project.mustRun =
-      (project.mustRun || ran.includes(project)) && !hosts.some((name) => project.blocked.has(name))
+    await play.watch.atRest(project)
+    project.mustRun ||= ran.includes(project)
   })
   await Promise.all(plays.map(reunite))
 }
@@ -235,6 +213,41 @@ export async function allowTakeover(
   }
 }
 
+/** Lets a prune on these hosts take what no anchor protects (data.md, "Docker's prune commands"). */
+async function allowPrune(play: Play, hosts: readonly Host[], what: string): Promise<void> {
+  const { model, watch } = play
+  const isPruned = (node: string | null): boolean => hosts.some(({ name }) => name === node)
+  const anchored = play.projects.filter(
+    ({ deployed, isWarnedOfPrune, mustRun }) =>
+      deployed !== null && !(isWarnedOfPrune && !mustRun && what !== 'volumes'),
+  )
+  const homes = new Set<string>()
+  for (const project of anchored) {
+    const detail = await watch.detail(project)
+    for (const { summary } of detail === null ? [] : (detail.groups ?? [detail]))
+      for (const node of summary.hosts) homes.add(`${summary.name} ${node}`)
+  }
+  const isExposed = ({ place: { place, state, group, node } }: Find): boolean =>
+    'volume' in place &&
+    state !== 'trash' &&
+    isPruned(node) &&
+    !(homes.has(`${group} ${node}`) && (state === 'live' || place.volume.includes('_replaced_')))
+  watch.ledger.allowLoss(({ finds }) => finds.length > 0 && finds.every(isExposed))
+  const ofVersions = anchored.flatMap(({ versions }) =>
+    [...versions.values()].flatMap(({ spec }) => spec.mounts),
+  )
+  const guarded = [
+    ...(await watch.services()).mounted,
+    ...anchored.flatMap(mountsOf),
+    ...ofVersions.filter(({ isDisposable }) => !isDisposable),
+  ]
+  for (const store of model.stores.values()) {
+    if (guarded.some((each) => each.store === store.id) || !isPruned(store.host)) continue
+    store.mayBeGone = true
+    model.allow(store, [''])
+  }
+}
+
 /** Restarts the agent of a host with a variable; an empty value takes that away. */
 export function setVariable(
   cluster: Cluster,
@@ -248,7 +261,7 @@ export function setVariable(
   return restartAgent(cluster, plays, host, () => host.must(write, text))
 }
 
-/** On real hosts, a restart that takes too long leads to a takeover. */
+/** On real hosts, a restart that takes too long leads to a takeover (standby.md, "Limits"). */
 async function restartAgent(
   cluster: Cluster,
   plays: readonly Play[],
@@ -267,13 +280,13 @@ async function recover(play: Play, project: Project, lost: Host): Promise<Result
   const standby = (await play.watch.detail(project))?.standby
   const backup = await newestBackup(play, project)
   if (standby?.holder === lost.name && standby.node !== null) {
-    // Unlike an automatic takeover, this one may lose what the holder has acknowledged without its standby.
+    // Unlike an automatic takeover, this one may lose what the holder has acknowledged without its standby (standby.md, "States of writes").
     if (standby.writes !== undefined && standby.writes.state !== 'confirming')
       play.model.allowLossSince(project, Date.now() - (standby.ageMs ?? Date.now()) - LOSS_SLACK_MS)
     if (!project.blocked.has(standby.node))
       return play.change(project, `projects takeover ${project.name} --yes`)
   } else if (backup !== undefined && project.blocked.size === 0) {
-    // What the backup lacks is on the lost host, and cannot be carried over.
+    // What the backup lacks is on the lost host, and cannot be carried over (backups.md, "Restore").
     const others = play.model
       .storesOf(project)
       .filter(({ id, host }) => !backup.contents.has(id) && host === lost.name)

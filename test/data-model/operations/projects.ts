@@ -90,7 +90,7 @@ export const PROJECTS = {
       const [number, version] = [...project.versions].at(-1 - Number(steps)) ?? []
       if (version === undefined || version.spec.isMeddled) return false
       const words = `projects rollback ${project.name} ${number} --yes${what === 'data' ? ' --with-data' : ''}`
-      // The pool goes back as a whole. What the version did not mount may then be as it was, or not exist yet.
+      // The pool goes back as a whole. What the version did not mount may then be as it was, or not exist yet (standby.md, "Snapshots").
       const unmounted = play.model
         .storesOf(project)
         .filter(({ id }) => !version.spec.mounts.some(({ store }) => store === id))
@@ -139,6 +139,8 @@ export const PROJECTS = {
       const external = project.deployed.mounts.filter(
         ({ source }) => source.kind === 'volume' && source.isExternal,
       )
+      // These are never deleted (data.md, "Removing").
+      const spared = [...external, ...project.deployed.mounts.filter(({ source }) => source.kind === 'path')]
       play.auditsThoroughly = true
       await (what === 'volumes'
         ? deleteConfirmed(play, project, `${words} --volumes`)
@@ -146,10 +148,10 @@ export const PROJECTS = {
       if (project.deployed !== null) return
       project.mustRun = false
       if (what !== 'volumes') return
-      // Which of its own data the command spares is its choice. It must not bring back older ones.
-      for (const store of own) model.allow(store, [''])
+      // Whether another store is spared depends on where it is stored. None may come back with older data.
+      for (const store of own) if (!spared.some((mount) => mount.store === store.id)) model.allow(store, [''])
       project.trashed = new Map([...contents].filter(([id]) => own.includes(model.store(id))))
-      // An external volume has never been the project's own, so it need not be listed any longer.
+      // An external volume has never been the project's own, so it need not be listed any longer (data.md, "Removing").
       play.watch.ledger.allowLoss(({ store }) => external.some((mount) => mount.store === store))
     },
   },

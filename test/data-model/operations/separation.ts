@@ -70,8 +70,12 @@ export async function reunite(play: Play): Promise<void> {
       const isBack = async () => (await play.watch.detail(lender))?.standby?.holder === host
       if (borrower.deployed !== null && (await until(isBack, { within: 30_000 }).catch(() => false))) continue
       if (borrower.deployed !== null) await requireFinding(play, lender, borrower)
-      if (!(await play.change(lender, `projects move ${lender.name} ${host}`)).isDone)
-        borrower.mustRun = false
+      const { isDone, text } = await play.change(lender, `projects move ${lender.name} ${host}`)
+      if (!isDone) borrower.mustRun = false
+      if (!isDone && !lender.blocked.has(host))
+        play.report(
+          violation('way-out', 'apart', `${lender.name} does not return to ${borrower.name}: ${text.trim()}`),
+        )
       // The product does not start the containers of plain Compose, so it cannot make them wait.
       if (borrower.deployed === null) for (const store of lent) model.separate(store, borrower)
     }

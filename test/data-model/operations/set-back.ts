@@ -46,7 +46,7 @@ export const SET_BACK = {
       await cutPower(plays, host)
       await host.setDisksBack()
       for (const { play, store, saved } of stores.filter(({ store }) => store.host === host.name)) {
-        // A boot does not wait for the standby, so a service may start on the older markers before its host hears of the newer ones.
+        // A boot does not wait for the standby, so a service may start on the older markers before its host hears of the newer ones (standby.md, "Newer data elsewhere").
         play.allowAtStart(store.id, saved)
         const isCopied = copied.some((pool) => pool.play === play && store.users.includes(pool.project.name))
         if (isCopied) continue
