@@ -63,7 +63,6 @@ async function observe(socket: string, folder: string): Promise<unknown[]> {
     await docker('ps --all --format {{.Names}}'),
     await docker('rename web former'),
     await docker('run --detach --name web', ...args),
-    await docker('rename former web'),
     await docker('rm former'),
     await docker('restart web'),
     await inspect(),
