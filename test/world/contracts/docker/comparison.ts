@@ -1,4 +1,4 @@
-import { createReadStream, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createReadStream, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import t from 'tap'
@@ -38,7 +38,9 @@ function realSetting(): Setting {
     ...{ socket: real.socket, folder, address: HOST_ADDRESS, repository, login: LOGIN },
     async publish(word) {
       const docker = await dockerClient({ path: real.socket })
-      const file = createReadStream(writeImage(mkdtempSync(join(folder, 'image-'))))
+      const source = mkdtempSync(join(folder, 'image-'))
+      mkdirSync(join(source, 'root', word), { recursive: true })
+      const file = createReadStream(writeImage(source))
       const former = await docker
         .getImage(`${repository}:1`)
         .inspect()
@@ -71,7 +73,11 @@ function observeIn(world: World, observe: Observations[string]): Promise<unknown
   const setting: Setting = {
     ...{ socket: SOCKET, folder: '/srv/contract', address: host.address, repository: 'web', login: null },
     publish: async (word) =>
-      registryOf(world).push('web:1', { ...IMITATED, config: { Env: [`WORD=${word}`] } }),
+      registryOf(world).push('web:1', {
+        ...IMITATED,
+        folders: { [`/${word}`]: {} },
+        config: { Env: [`WORD=${word}`] },
+      }),
     async restart(signal, isLive) {
       docker.setLiveRestore(isLive)
       if (signal === 'SIGKILL') docker.crash()

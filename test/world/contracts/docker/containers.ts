@@ -181,6 +181,19 @@ export const CONTAINERS: Observations = {
     }
   },
 
+  async 'the use of processor and memory, of a container that runs and of one that has ended'(s) {
+    await s.run('busy', ['spin'], { HostConfig: { Memory: 2 ** 26 } })
+    const read = async () => {
+      const path = 'GET /containers/busy/stats?stream=false&one-shot=true'
+      const { cpu_stats: cpu, memory_stats: memory } = await s.ask<Docker.ContainerStats>(path)
+      return { usedNs: cpu.cpu_usage.total_usage, usesMemory: memory.usage > 0, limit: memory.limit }
+    }
+    const { usedNs, ...memory } = await read()
+    await until(async () => (await read()).usedNs > usedNs)
+    await s.ask('POST /containers/busy/kill')
+    return { memory, ended: await read() }
+  },
+
   async 'a HEALTHCHECK, and what the product reads of a container'(s) {
     const Healthcheck = { Test: ['CMD', ...commandOf(['has', '/ok'])], Interval: 2e8, Retries: 2 }
     await Promise.all([

@@ -2,10 +2,12 @@ import { Readable } from 'node:stream'
 import { EngineImages } from '../../../../providers/projects/images/engine-images.ts'
 import { loadLayers, packLayers } from '../../../../providers/projects/images/layers.ts'
 import type { LocalImage } from '../../../../providers/projects/images/local-image.ts'
+import { TAR_END } from '../../../../runtime/tar-header.ts'
 import type { Observations } from './comparison.ts'
 import { NEVER, verdictOf } from './subject.ts'
 
 const OURS = 'constellation.invalid/web:kept'
+const LOADED = 'constellation.invalid/web:loaded'
 
 /** Images, through the product's own calls. */
 export const IMAGES: Observations = {
@@ -58,5 +60,32 @@ export const IMAGES: Observations = {
     await loadLayers(images, Readable.from(packed), { count: 0, image: null }, NEVER)
     seen.push(await namesOf(first.id), (await images.inspect(OURS, NEVER))?.content === first.content)
     return seen
+  },
+
+  async 'a load needs only the layers that the engine lacks, and takes no broken archive'(s) {
+    const images = new EngineImages(s.engine)
+    await s.setting.publish('third')
+    await images.pull(`${s.setting.repository}:1`, s.setting.login, () => {}, NEVER)
+    const { id, layers } = (await images.inspect(`${s.setting.repository}:1`, NEVER)) as LocalImage
+    const pack = async (omitted: number) =>
+      Buffer.concat(
+        await Array.fromAsync(packLayers({ layers, save: () => images.save(id, NEVER) }, omitted, LOADED)),
+      )
+    const [whole, bare] = [await pack(0), await pack(layers.length)]
+    const load = async (archive: Buffer) => [
+      await images.load(Readable.from([archive]), NEVER).then(
+        () => 'ok',
+        ({ message }) => /no such file|unexpected EOF/.exec(message)?.[0] ?? message,
+      ),
+      (await images.inspect(LOADED, NEVER))?.id === id,
+    ]
+    const withLayers = await load(Buffer.concat([bare, TAR_END]))
+    await s.ask(`DELETE /images/${id}?force=1`)
+    return {
+      withLayers,
+      withoutLayers: await load(Buffer.concat([bare, TAR_END])),
+      brokenOff: await load(whole.subarray(0, 520)),
+      whole: await load(Buffer.concat([whole, TAR_END])),
+    }
   },
 }

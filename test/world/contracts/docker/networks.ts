@@ -58,6 +58,16 @@ export const NETWORKS: Observations = {
     }
   },
 
+  async 'settings of the kernel need a network of the container'(s) {
+    const Sysctls = { 'net.ipv4.ip_forward': '0', 'net.ipv4.ip_unprivileged_port_start': '0' }
+    const run = (name: string, NetworkMode: string) =>
+      verdictOf(s.run(name, ['stubborn'], { HostConfig: { NetworkMode, Sysctls } }))
+    return {
+      own: [await run('tuned', 'bridge'), (await s.inspect('tuned')).HostConfig.Sysctls],
+      ofTheHost: [await run('tuner', 'host'), await s.stateOf('tuner')],
+    }
+  },
+
   async 'published ports and their conflicts'(s) {
     const { address } = s.setting
     const other = createServer().listen(18_091, '0.0.0.0').unref()

@@ -14,6 +14,7 @@ const forever = (): Promise<never> => new Promise(() => {})
 export const SCRIPTS = {
   /** As process 1 it ignores SIGTERM. */
   stubborn: ['exec sleep 1000', forever],
+  spin: ['while :; do :; done', forever],
   polite: [
     'trap "exit 0" TERM; echo ready; sleep 1000 & wait',
     ({ handlers, stdout }) => stdout.write('ready\n') && once(handlers, 'SIGTERM'),

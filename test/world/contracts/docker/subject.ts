@@ -39,7 +39,7 @@ export interface Setting {
   /** A repository of a registry, and its login. */
   readonly repository: string
   readonly login: RegistryLogin | null
-  /** Moves the tag `1` of the repository to an image that differs by this word. The engine does not have it afterwards. */
+  /** Moves the tag `1` of the repository to an image whose layer differs by this word. The engine does not have it afterwards. */
   publish(word: string): Promise<unknown>
   /** Ends the daemon with this signal, and starts the next with or without `live-restore`. */
   restart(signal: 'SIGTERM' | 'SIGKILL', isLive: boolean): Promise<unknown>

@@ -124,7 +124,10 @@ export class Networks {
   /** Returns the network namespace for a start of a container. @param undo gets what frees its addresses. @throws Refusal */
   stackFor(container: Container, undo: DisposableStack): Stack {
     const { host } = this.#engine
-    const { NetworkMode = '', ExtraHosts } = container.hostConfig
+    const { NetworkMode = '', ExtraHosts, Sysctls } = container.hostConfig
+    const tuned = Object.keys(Sysctls ?? {}).find((name) => name.startsWith('net.'))
+    if (NetworkMode === 'host' && tuned !== undefined)
+      throw new Refusal(500, `sysctl "${tuned}" not allowed in host network namespace`)
     if (NetworkMode === 'host') return host.stack
     if (NetworkMode.startsWith('container:')) {
       const { id, run } = this.#engine.container(NetworkMode.slice('container:'.length))
