@@ -16,16 +16,10 @@ export class Events {
   checksum = 0
   /** A binary heap. */
   readonly #heap: Event[] = []
-  /** The events without a delay, which are most and come in order. */
-  readonly #due: Event[] = []
   #added = 0
 
   after(delayMs: number, run: () => void): Event {
     const event = { atMs: this.nowMs + delayMs, order: this.#added++, run }
-    if (delayMs === 0) {
-      this.#due.push(event)
-      return event
-    }
     const heap = this.#heap
     let at = heap.length
     for (; at > 0 && isBefore(event, heap[(at - 1) >> 1] as Event); at = (at - 1) >> 1)
@@ -52,8 +46,6 @@ export class Events {
   #take(): Event | undefined {
     const heap = this.#heap
     const first = heap[0]
-    const due = this.#due[0]
-    if (due !== undefined && (first === undefined || isBefore(due, first))) return this.#due.shift()
     const last = heap.pop()
     if (last === undefined || last === first) return first
     let at = 0
