@@ -113,7 +113,7 @@ export class Subject {
     })
     // Otherwise no write would get to the handlers of projects, secrets and sources.
     server.app.server.prependListener('request', ({ url = '', socket }) => {
-      if (/^\/api\/v1\/(files|outdated|projects|recipients|secret|shutdown)/.test(url))
+      if (/^\/api\/v1\/(files|outdated|projects|recipients|recovery-kit|secret|shutdown)/.test(url))
         server.app.access.vouch(socket, { name: 'unix:operator', roles: [], isOperator: true })
     })
     const port = await listen(server.app)
