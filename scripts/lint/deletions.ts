@@ -17,6 +17,7 @@ const DELETERS: Readonly<Record<string, string>> = {
   'data/standby/giving-back.ts': 'an unfinished copy out of a pool that stays',
   'data/standby/pool-keeper.ts': 'the snapshots that the history thins',
   'data/standby/project-pool.ts': 'subvolumes that a snapshot has, bound volumes, and pools without data',
+  'data/standby/snapshot-restore.ts': 'the unfinished copy of an earlier operation',
   'data/storage.ts': 'what its callers name',
   'data/trash/erasure.ts': 'entries of the trash',
   'data/trash/places.ts': 'emptied volumes and folders, and what its callers name',
