@@ -22,8 +22,8 @@ const COPIED = [
 // All tests use one copy of the source, so that the incremental compiler checks most files only once.
 const root = t.testdir()
 for (const name of COPIED) cpSync(join(ROOT, name), join(root, name), { recursive: true })
-// The benchmarks import the tests.
-rmSync(join(root, 'scripts/bench'), { recursive: true })
+// The benchmarks and the linter import the tests.
+for (const path of ['scripts/bench', 'scripts/lint/main.ts']) rmSync(join(root, path), { recursive: true })
 // The page of limits is generated from constants of the features.
 for (const file of ['docs.ts', 'reference/limit-values.ts']) rmSync(join(root, 'scripts', file))
 symlinkSync(join(ROOT, 'node_modules'), join(root, 'node_modules'))
