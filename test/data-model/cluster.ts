@@ -22,6 +22,8 @@ export class Cluster {
   hasFullDisk = false
   /** The name of the host that is kept drained. */
   drained: string | null = null
+  /** The name of the host whose cable is pulled while the rules are checked. */
+  cutOff: string | null = null
   /** The times of snapshots mean nothing once this is true. */
   hadWrongClock = false
   /** When a host last lost an image or a port behind the product's back. */

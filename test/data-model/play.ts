@@ -256,12 +256,15 @@ export class Play {
     await checkSealed(this)
     checkServers(this)
     const running = this.cluster.hasFullDisk ? [] : this.projects.filter(({ mustRun }) => mustRun)
-    // A drained host gets no requests (placement.md, "Cordon and drain").
-    const cordoned = running.filter(({ name }) => {
+    const { drained, cutOff } = this.cluster
+    // A drained host gets no requests (placement.md, "Cordon and drain"), and none passes a pulled cable.
+    const isOutOfReach = ({ name }: Project, from: Host): boolean => {
       const copies = look.running.filter(({ project, service }) => project === name && service === 'db')
-      return copies.length > 0 && copies.every(({ host }) => host === this.cluster.drained)
-    })
-    if (this.#options.rules.includes('login')) this.report(...(await this.visitor.check(running, cordoned)))
+      const isApart = (host: string): boolean => (host === cutOff) !== (from.name === cutOff)
+      return copies.length > 0 && copies.every(({ host }) => host === drained || isApart(host))
+    }
+    if (this.#options.rules.includes('login'))
+      this.report(...(await this.visitor.check(running, isOutOfReach)))
     for (const { id, possible } of this.model.stores.values()) this.allowAtStart(id, possible)
     return look
   }

@@ -118,14 +118,17 @@ export class Visitor {
 
   /**
    * Returns the pages that the visitor has seen since the last check, and the routes of these projects that do not take the password.
-   * @param cordoned Those whose `db` runs only on a drained host, which gets no requests.
+   * @param isOutOfReach Tells whether a host can send requests to no `db` of a project, and may therefore answer 503.
    */
-  async check(running: readonly Project[], cordoned: readonly Project[] = []): Promise<Violation[]> {
+  async check(
+    running: readonly Project[],
+    isOutOfReach = (_project: Project, _from: Host): boolean => false,
+  ): Promise<Violation[]> {
     const lackingMs = Math.max(0, ...this.#lackingSinceMs.values())
     await sleep(Math.max(0, lackingMs + AFTER_GRACE_MS - Date.now()))
     const routed = running.flatMap((project) =>
       routesOf(project).map((guard) =>
-        this.#requirePage(project, guard, passwordsOf(project), cordoned.includes(project)),
+        this.#requirePage(project, guard, passwordsOf(project), (host) => isOutOfReach(project, host)),
       ),
     )
     return [...(await Promise.all(routed)).flat(), ...this.#seen.splice(0)]
@@ -165,7 +168,7 @@ export class Visitor {
     project: Project,
     guard: Guard,
     passwords: readonly Password[],
-    isCordoned = false,
+    isOutOfReach = (_from: Host): boolean => false,
   ): Promise<Violation[]> {
     const [entrance, hasPassword] = [entranceOf(project, guard), !passwords.includes(null)]
     const found = this.#cluster.living.map(async (host) => {
@@ -176,14 +179,16 @@ export class Visitor {
           if (answer === 'page') return true
           // A login before the closed route answers 401 to all other passwords.
           if (answer === 503)
-            return isCordoned || (hasPassword && (await isSaidToBeClosed(host, project, guard)))
+            return isOutOfReach(host) || (hasPassword && (await isSaidToBeClosed(host, project, guard)))
         }
         return false
       })
       const who = hasPassword ? 'a visitor with the password' : 'a visitor who needs no password'
       const text = `${who} gets ${answer} for ${describe(entrance, host)}`
       if (isRight && answer !== 'page')
-        this.#log(`${text}, ${isCordoned ? 'since its host is drained' : 'and a finding says so'}`)
+        this.#log(
+          `${text}, ${isOutOfReach(host) ? 'since its service is out of reach' : 'and a finding says so'}`,
+        )
       return isRight ? [] : [violation('login', hasPassword ? 'locked-out' : 'still-closed', text)]
     })
     return (await Promise.all(found)).flat()

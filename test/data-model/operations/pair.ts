@@ -23,10 +23,12 @@ export const PAIR = {
       const held = await readyPoolsOn(host, plays, 'manual', mark)
       const askedMs = Date.now()
       await host.pullCable()
+      cluster.cutOff = host.name
       const unsent = new Map<Pool, readonly string[]>()
       await Promise.all(plays.map((play) => play.check(play.projects)))
       for (const pool of held) unsent.set(pool, await newestMarkers(pool, host))
       await host.cutPower()
+      cluster.cutOff = null
       for (const { play, project, standby } of held)
         play.model.allowLossSince(project, askedMs - (standby.ageMs ?? askedMs) - LOSS_SLACK_MS)
       await untilMissed(survivor, host)
