@@ -18,12 +18,14 @@ const LANGUAGE = [
   "echo 'echo $WORD; exit 5' >script; WORD=y sh -ec '. ./script; echo never'",
   'echo file script | xargs -r ls -d a; printf "" | xargs -r ls -d file; echo text | base64 | base64 -d; grep -qs x none || grep -qs two file',
   'timeout 0.2 sh -ec "sleep 5; echo never" || echo $?; sleep 0.1 & wait; echo waited',
+  'echo lost >/dev/full || echo $?; cat file >/dev/full || echo $?; echo kept 2>/dev/full',
 ]
 const FILES = [
   'cp -a a copy; cp -a a copy; cp -a a/. plain; ln -s a link; cp -aHT link followed; ls copy followed plain file',
   'mv file a; mv -T plain moved; ls a moved; ls -d a link; rm link; rm -f none; rm -r copy; mkdir copy',
   'rm a 2>/dev/null || mkdir a 2>/dev/null || ls none 2>/dev/null || echo refused',
   "mkdir into; tar -c a/b a/3 | tar -x -C into; tar --acls --xattrs --xattrs-include='*' -C a/c -c . | tar -C into -x; ls into/a into/a/b",
+  'tar -c a/3 >whole; tar -tf whole; echo short >cut; tar -tf cut || echo $?; tar -tf none || echo $?',
 ]
 /** The folder above a mount is renamed, and the mount follows. */
 const MOUNTS = `mkdir -p disk outer/point; mount -t tmpfs contract $PWD/disk; touch disk/kept; mount --bind disk outer/point

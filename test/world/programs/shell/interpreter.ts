@@ -5,6 +5,7 @@ import { constants } from 'node:os'
 import { PassThrough } from 'node:stream'
 import { type Command, parse, type Redirection, type Script, type Statement, type Word } from 'unbash'
 import type { Process } from '../../kernel/process.ts'
+import { fileError } from '../../kernel/system-error.ts'
 import { complain } from '../complaints.ts'
 import { exitCodeOf } from '../docker/processes.ts'
 import { BUILT_IN, Exit } from './built-in.ts'
@@ -12,6 +13,7 @@ import { fieldsOf, type Scope, unsplit } from './words.ts'
 
 export const NOT_FOUND = 127
 const NOT_REDIRECTED = 2
+const FULL = '/dev/full'
 
 /** Where a command reads and writes. */
 export interface Streams {
@@ -113,16 +115,21 @@ export class Interpreter {
     const env = { ...this.process.env }
     for (const each of prefix)
       if (each.type === 'Assignment') env[each.name] = await unsplit(each.value as Word, scope)
-    let streams = given
+    let [streams, hasLostOutput] = [given, false]
+    const onLoss = (): void => {
+      hasLostOutput = true
+    }
+    // A program here writes to a pipe and cannot see the error of the file, so the shell fails in its place.
+    const withLoss = (status = 0): number => status || Number(hasLostOutput)
     try {
-      for (const each of redirects) streams = await this.#redirect(each, streams, scope)
+      for (const each of redirects) streams = await this.#redirect(each, streams, scope, onLoss)
     } catch (error) {
       complain(this.process, 'cannot create a file', error)
       return NOT_REDIRECTED
     }
     const builtIn = BUILT_IN[argv[0] ?? '']
-    if (builtIn !== undefined) return (await builtIn(argv.slice(1), streams, this)) ?? 0
-    const ended = start(this.process, argv, streams, env)
+    if (builtIn !== undefined) return withLoss(await builtIn(argv.slice(1), streams, this))
+    const ended = start(this.process, argv, streams, env).then(withLoss)
     if (isJob) return ended
     this.#foreground = ended
     return ended.finally(() => {
@@ -130,7 +137,13 @@ export class Interpreter {
     })
   }
 
-  async #redirect(redirection: Redirection, streams: Streams, scope: Scope): Promise<Streams> {
+  /** @param onLoss is called when standard output does not fit into its file */
+  async #redirect(
+    redirection: Redirection,
+    streams: Streams,
+    scope: Scope,
+    onLoss: () => void,
+  ): Promise<Streams> {
     const { type, operator, descriptor } = redirection
     if (type !== 'Redirect' || !/^>[>&]?$/.test(operator)) return this.refuse(operator)
     const target = await unsplit(redirection.target as Word, scope)
@@ -139,12 +152,14 @@ export class Interpreter {
     if (target === '/dev/null') return { ...streams, [name]: () => {} }
     const { process } = this
     const path = target.startsWith('/') ? target : `${process.files.cwd}/${target}`
-    writeFileSync(path, '', { flag: operator === '>' ? 'w' : 'a' })
+    if (path !== FULL) writeFileSync(path, '', { flag: operator === '>' ? 'w' : 'a' })
     const append = (bytes: Buffer | string): void => {
       try {
+        if (path === FULL) throw fileError('ENOSPC', 'write')
         appendFileSync(path, bytes)
       } catch (error) {
         complain(process, 'write error', error)
+        if (name === 'out') onLoss()
       }
     }
     return { ...streams, [name]: append }

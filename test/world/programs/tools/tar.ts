@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { entriesOf } from '../../../../providers/projects/data/tar.ts'
 import { ByteReader } from '../../../../runtime/byte-reader.ts'
+import { messageOf } from '../../../../runtime/errors.ts'
 import { BLOCK_BYTES, FIELD, TAR_END, tarHeader, tarPadding } from '../../../../runtime/tar-header.ts'
 import type { Inode } from '../../kernel/file-system.ts'
 import type { Process, Program } from '../../kernel/process.ts'
@@ -40,10 +41,19 @@ export const tar: Program = async (args, process) => {
     return exitCode(process, await create(process, await listed()))
   if (line === `${COMMON} ${EXTRACT}`) return exitCode(process, await extract(process))
   if (line === '--version') process.stdout.write('tar (GNU tar) 1.34\n')
-  else if (args[0] !== '-tf') return exitCode(process, await byHand(process, line))
   else
-    for await (const { name } of entriesOf(createReadStream(args[1] ?? ''))) process.stdout.write(`${name}\n`)
+    return exitCode(process, await (args[0] === '-tf' ? list(process, args[1] ?? '') : byHand(process, line)))
   return 0
+}
+
+async function list({ stdout, stderr }: Process, file: string): Promise<boolean> {
+  try {
+    for await (const { name } of entriesOf(createReadStream(file))) stdout.write(`${name}\n`)
+    return true
+  } catch (error) {
+    stderr.write(`tar: ${file}: ${messageOf(error)}\n`)
+    return false
+  }
 }
 
 /** Does `-x` or `-c PATH...`, in the folder that `-C` names. */
