@@ -82,8 +82,8 @@ export async function syncDisks(signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Begins `syncDisks` for a mark that a start has written, and does not hold up that start. Otherwise a power cut within half a minute
- * would leave the mark empty, and the host would forget which data are the project's.
+ * Begins `syncDisks` for a mark that was just written, and does not hold up the writer. Otherwise a power cut within half a minute
+ * would leave the mark empty, and the host would also forget what the mark had said before.
  */
 export function syncDisksSoon(): void {
   syncDisks(new AbortController().signal).catch(() => {})

@@ -5,6 +5,7 @@ import { isObject, parseJson } from '../../../runtime/json.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { compareText } from '../../../runtime/text.ts'
 import type { DataPlace } from '../model/project.ts'
+import { syncDisksSoon } from './file-systems.ts'
 import {
   type BackedUpMark,
   type BlockedMark,
@@ -92,7 +93,7 @@ export class DataMarks {
     })
   }
 
-  /** Writes each mark again that `change` alters. `change` also gets the name of the mark. They are on the disk only after `syncDisks`. */
+  /** Writes each mark again that `change` alters. `change` also gets the name of the mark. */
   async rewrite(
     project: string,
     change: <Stored>(mark: Stored, name: string) => Stored,
@@ -147,7 +148,7 @@ export class DataMarks {
     }
   }
 
-  /** It is on the disk only after `syncDisks`. */
+  /** Replaces a mark, and begins to sync it. Await `syncDisks` before a step that relies on the mark. */
   async write(project: string, name: MarkName, mark: Mark, signal: AbortSignal): Promise<void> {
     const path = this.#folderOf(project)
     const tar = tarOf(fileOf(name), Buffer.from(`${JSON.stringify(mark)}\n`))
@@ -156,6 +157,7 @@ export class DataMarks {
       await this.#storage.create({ path }, {}, signal)
       await this.#storage.writeInto(path, tar, signal)
     })
+    syncDisksSoon()
   }
 
   erase(project: string, name: MarkName, signal: AbortSignal): Promise<void> {

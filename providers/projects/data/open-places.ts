@@ -9,7 +9,7 @@ import type { DataItem, Version } from '../model/version.ts'
 import { type Choice, choicesOf, type HostHistory } from './choices.ts'
 import type { DataHost } from './data-host.ts'
 import { recordedApart } from './declared.ts'
-import { mountPointOf, mountPoints, syncDisksSoon } from './file-systems.ts'
+import { mountPointOf, mountPoints } from './file-systems.ts'
 import { demandNoNewerBackup } from './identity/backups.ts'
 import { demandSameFolders } from './identity/stamps.ts'
 import { lookFor, pathsOf } from './looking.ts'
@@ -183,13 +183,12 @@ async function remember(
     ...((before.used?.excluded || Object.keys(excluded).length > 0) && { excluded }),
   }
   if (kept.length > 0 && !isDeepStrictEqual(used, before.used))
-    await marks.write(project.name, 'used', used, signal).then(syncDisksSoon)
+    await marks.write(project.name, 'used', used, signal)
   const disks = { ...before.disks }
   for (const place of Object.values(places)) {
     if (!('path' in place)) continue
     const disk = mountPointOf(place.path, mountPoints().disks)
     if (disk !== null) disks[place.path] = disk
   }
-  if (!isDeepStrictEqual(disks, before.disks))
-    await marks.write(project.name, 'disks', { disks }, signal).then(syncDisksSoon)
+  if (!isDeepStrictEqual(disks, before.disks)) await marks.write(project.name, 'disks', { disks }, signal)
 }

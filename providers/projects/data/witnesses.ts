@@ -13,7 +13,7 @@ import type Docker from 'dockerode'
 import type { Project } from '../model/project.ts'
 import { isOnAll } from '../model/record.ts'
 import type { DataHost } from './data-host.ts'
-import { syncDisks, syncDisksSoon } from './file-systems.ts'
+import { syncDisks } from './file-systems.ts'
 import type { ProjectMarks } from './marks.ts'
 import { CREATED_LABEL, type DataLocations, isPlainVolume, placeText } from './places.ts'
 import { noData, restoreCommand } from './presence.ts'
@@ -71,7 +71,7 @@ export async function witnessVolumes(
       places: Object.fromEntries(remembered.map((volume) => [volume, { volume }])),
     }
     if (!isDeepStrictEqual(mark, marks.known) && (marks.known !== null || remembered.length > 0))
-      await host.marks.write(project.name, 'known', mark, signal).then(syncDisksSoon)
+      await host.marks.write(project.name, 'known', mark, signal)
   } catch (err) {
     // A full disk must not keep the project from starting. The next start tries again.
     signal.throwIfAborted()

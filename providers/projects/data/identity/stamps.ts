@@ -7,7 +7,6 @@ import type { Project } from '../../model/project.ts'
 import type { Version } from '../../model/version.ts'
 import { isOnlyRead } from '../account/uses.ts'
 import type { DataHost } from '../data-host.ts'
-import { syncDisksSoon } from '../file-systems.ts'
 import type { IdentityMark, ProjectMarks } from '../marks.ts'
 import { comparedKeysOf } from '../names/folder-links.ts'
 import { type DataLocations, groupsOf, placeText } from '../places.ts'
@@ -112,7 +111,7 @@ export class FolderStamps {
       ...(generation && { generation: generationText(generation) }),
     }
     if (!isDeepStrictEqual(mark, marks.identity))
-      await host.marks.write(project.name, 'identity', mark, signal).then(syncDisksSoon)
+      await host.marks.write(project.name, 'identity', mark, signal)
   }
 }
 

@@ -3,9 +3,12 @@
 
 import * as fs from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { layoutOf } from '../../../../providers/projects/backups/restore/layout.ts'
 import { PendingRestores } from '../../../../providers/projects/backups/restore/pending.ts'
 import { localKeysOf, selectionOf } from '../../../../providers/projects/backups/selection.ts'
+import { syncDisks } from '../../../../providers/projects/data/file-systems.ts'
+import { freeBlockedNames } from '../../../../providers/projects/data/names/blocking.ts'
 import { bringUnderNames } from '../../../../providers/projects/data/release/data-names.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { NEVER } from '../../../providers/projects/data/on-engines/host.ts'
@@ -209,5 +212,20 @@ onTwoHosts(
     for (const _ of [1, 2]) t.same(await bringUnderNames(n1, project, { id: 'h', folder }, NEVER), beside)
     t.ok(fs.lstatSync(join(folder, 'inbox')).isDirectory())
     t.same([words(n1, beside), words(n1, places)], ['dropped', '-'])
+  },
+)
+
+onTwoHosts(
+  'a power cut after a removal leaves the mark of a name that the user has filled',
+  async (t, { n1 }) => {
+    const places = { 'volume:db': { volume: 'shop_db' } }
+    await n1.storage.create(places['volume:db'], {}, NEVER)
+    await n1.marks.write('shop', 'blocked', { places }, NEVER)
+    await syncDisks(NEVER)
+    await freeBlockedNames(n1, 'shop', NEVER)
+    // By then the journal has the name of the rewritten file, and its content is still only in memory.
+    await sleep(10_000)
+    n1.host.makeFolder(n1.dataDir()).fileSystem.losePower((unsynced) => unsynced)
+    t.same((await n1.marks.read('shop', NEVER)).blocked, { places })
   },
 )
