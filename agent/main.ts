@@ -10,6 +10,7 @@ const RELEASE_ARGUMENT = '__release-addresses'
 const LINK_ARGUMENT = '__link'
 /** As in providers/projects/data/move/helper/invocation.ts. */
 const MOVE_ARGUMENT = '__move'
+const READER_HAS_LEFT = ['EPIPE', 'ECONNRESET']
 
 // The reader of a pipe may leave early (`constellation kv list | head`). That is no failure.
 process.stdout.on('error', () => {})
@@ -33,5 +34,13 @@ else if (process.argv[2] === MOVE_ARGUMENT) void import('../providers/projects/d
 else if (process.argv[2] === RELEASE_ARGUMENT) void import('../providers/floating-address/main.ts')
 else
   void import('./run-cli.ts').then(async ({ runCli }) => {
-    process.exitCode = await runCli(process.argv.slice(2), io)
+    stdout.once('error', failIfUnwritten)
+    process.exitCode = (await runCli(process.argv.slice(2), io)) || process.exitCode
   })
+
+/** A script must not take an incomplete file for the output of a command. */
+function failIfUnwritten({ code = '', message }: NodeJS.ErrnoException): void {
+  if (READER_HAS_LEFT.includes(code) || stdout.isTTY) return
+  stderr.write(`constellation: cannot write the output: ${message}\n`)
+  process.exitCode ||= 1
+}
