@@ -31,6 +31,8 @@ const DONE_BUT_CLOSED = /^Failed: (.*, but )?(\S+|a route) is closed: /m
 /** The commands that a colleague who may only operate can give. */
 const OPERATING = /^projects (stop|start|rollback|backup) p\S+( \d+)?( --yes)? *$/
 const TAKEN = /the volume "([^"]+)" on (n\d) is in use for something else/g
+/** The restore of a removed project goes on without this store (backups.md, "Replaced data"). */
+const LEFT_BEHIND = /^The backup lacks .*\b([a-z]\d+)[xy]*\b.*\. It stays behind with the replaced data/gm
 const UNUSED = /(n\d) also has data of "\S+"; they are kept, and not used/g
 
 export interface PlayOptions {
@@ -203,6 +205,9 @@ export class Play {
       model.setBack(project, contents)
       if (isOpen) for (const [id, possible] of left) model.allow(model.store(id), possible)
     }
+    const behind = [...result.text.matchAll(LEFT_BEHIND)].map(([, id = '']) => id)
+    const emptied = behind.filter((id) => result.isDone && model.stores.has(id) && !contents?.has(id))
+    model.setBack(project, new Map(emptied.map((id) => [id, ['']])))
     // A start on the data that the user has asked for is no fault, even if the product then goes back (backups.md, "A restore whose start fails").
     for (const [id, possible] of contents ?? []) this.allowAtStart(id, possible)
     // A deploy can fail in its conversion after its version has been rolled out.

@@ -1,9 +1,7 @@
 /* Asks the hosts before a change who else uses the data, so that the refusal comes with the plan. The hosts check again when they act. */
 
-import { accountPlaceText } from '../../../../providers/projects/data/account/account.ts'
 import { isOnlyRead } from '../../../../providers/projects/data/account/uses.ts'
 import { usualPlace } from '../../../../providers/projects/data/places.ts'
-import type { RestoredBackup } from '../../../../providers/projects/model/backups/restored.ts'
 import { areOverlapping, splitKey } from '../../../../providers/projects/model/data-keys.ts'
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
@@ -13,11 +11,9 @@ import { isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { DataPlace, Project } from '../../../../providers/projects/model/project.ts'
 import { isRemoved, liveVersions, recordOn, versionOf } from '../../../../providers/projects/model/record.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
-import { abridged } from '../../../../runtime/text.ts'
 import type { ProjectsContext } from '../api/context.ts'
 import type { DeployInquiry } from '../deploy/inquiry.ts'
 import type { HostRefusal, RefusalQuestion } from './hosts.ts'
-import { takeAccount } from './operations.ts'
 
 type Context = Pick<ProjectsContext, 'store' | 'accounts' | 'clusterOf'>
 
@@ -131,39 +127,6 @@ export async function refusalsOfHosts(
     ...leaving,
   ]
   return (await Promise.all(answers)).flat()
-}
-
-/** The data that a removed project has left, which its restore replaces. */
-export interface FormerData {
-  readonly replaces: NonNullable<RestoredBackup['replaces']>
-  readonly pools: readonly string[]
-  readonly places: readonly { readonly node: string; readonly place: DataPlace }[]
-}
-
-/** Returns what the hosts have of each group of a project whose record names no data. */
-export async function formerDataOf(
-  context: Context,
-  project: string,
-  signal: AbortSignal,
-): Promise<ReadonlyMap<string, FormerData>> {
-  if (context.store.projects.values.get(project)?.current != null) return new Map()
-  const { places } = await takeAccount(context, project, { signal })
-  const current = places.filter(({ state }) => state === 'live' || state === 'standby')
-  return new Map(
-    [...Map.groupBy(current, ({ group }) => group)].map(([group, entries]): [string, FormerData] => {
-      const texts = [...Map.groupBy(entries, ({ place }) => accountPlaceText(place))].map(
-        ([text, copies]) => `${text} on ${copies.map(({ node }) => node).join(' and ')}`,
-      )
-      return [
-        group,
-        {
-          replaces: { nodes: [...new Set(entries.map(({ node }) => node))], text: abridged(texts, 5) },
-          pools: [...new Set(entries.flatMap(({ place }) => ('pool' in place ? place.pool : [])))],
-          places: entries.flatMap(({ node, place }) => ('pool' in place ? [] : { node, place })),
-        },
-      ]
-    }),
-  )
 }
 
 /** Returns the places of a home that a move takes along, or those that these keys replace. */

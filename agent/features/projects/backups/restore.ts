@@ -26,7 +26,7 @@ import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { capitalized } from '../../../../runtime/words.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
-import { formerDataOf, requireUnusedFor } from '../account/refusals.ts'
+import { requireUnusedFor } from '../account/refusals.ts'
 import { inquireAddress } from '../addresses/plan.ts'
 import { refuseIf } from '../api/requests.ts'
 import { allowWayBack } from '../api/way-back.ts'
@@ -37,6 +37,7 @@ import { KitSource } from '../kit/restoring.ts'
 import { chosenBackup, passedOverNotes, withoutMisdated } from './choice.ts'
 import type { BackupsContext } from './context.ts'
 import { versionsToKeep } from './current-version.ts'
+import { formerDataOf, laterItemNotes, replacesOf, withFormerData } from './former-data.ts'
 import { type RestoreSource, sourcesOfGroups, sparedGroups } from './groups.ts'
 import { formerGuardsOf, takenRouterIn } from './guards.ts'
 import { type FoundBackup, listingOf, searchBackups } from './listing.ts'
@@ -144,7 +145,7 @@ export async function restoreBackup(
       const { shape, images } = source.manifest.version
       const current = kept?.get(source.name)
       if (kept !== null && current === undefined) return []
-      const replaces = formerData.get(order.as === undefined ? source.name : '')?.replaces
+      const replaces = replacesOf(formerData.get(order.as === undefined ? source.name : ''))
       return {
         id: randomBytes(4).toString('hex'),
         name: source.name,
@@ -173,12 +174,8 @@ export async function restoreBackup(
     const begun = isOneCopy
       ? commands.map((command) => restoredFromBackup(old, command, cluster))
       : restoredTogether({ project: newName, commands, spared, former, formerGuards, keepsVersion }, cluster)
-    const withPools = (record: Project): Project => {
-      const { pools = [] } = formerData.get(record.name) ?? {}
-      return pools.length === 0 ? record : { ...record, replacedPools: pools }
-    }
     const records = begun
-      .map(withPools)
+      .map((record) => withFormerData(record, formerData, sources))
       .map((each) => heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)))
     const [main, ...groups] = records as [Project, ...Project[]]
     const saving =
@@ -199,6 +196,7 @@ export async function restoreBackup(
       others: used.filter(({ id }) => id !== found.id),
       notes: [
         ...restoreNotes(records, sources, { problems: search.problems, targets, keepsVersion }, cluster),
+        ...(isolation ? [] : records.flatMap((record) => laterItemNotes(record, formerData, sources))),
         ...(policy ? scheduleNotes(policy, cluster.nowMs) : []),
         ...(takenRouter
           ? [`${capitalized(takenRouter.message)}. Rename one of them, and deploy that project.`]

@@ -171,3 +171,32 @@ t.test('the restore of a removed project names the pool that it replaces', async
   t.match(notes.join(), 'newer than the backup: the pool "shop.main.a" on n1 and n2')
   t.same(project.replacedPools, ['shop.main.a'])
 })
+
+t.test(
+  'the restore of a removed project says what becomes of the volumes that the backup lacks',
+  async (t) => {
+    const { world, record, backUp, restore, consensus, store } = await setUp(t)
+    await backUp(record(), { items })
+    await consensus.propose({
+      type: 'kv.txn',
+      operations: [{ verb: 'delete', key: `${store.prefixes.projects}shop` }],
+    })
+    const [first] = world.account.inventories
+    const volume = (name: string) => ({ keys: [`volume:${name}`], place: { volume: `shop_${name}` } })
+    const pool = {
+      keys: ['volume:db', 'volume:pooled'],
+      place: { pool: 'shop.main.a' },
+      epochs: { newest: 1, live: [1] },
+    }
+    const places = [volume('db'), volume('plain'), pool].map((each) => ({ ...first.places[0], ...each }))
+    world.account = { inventories: [{ ...first, places }], silent: [] }
+    const preview = async (on: string) =>
+      (await restore('shop', { by: 'ann', from, on, dryRun: true }, {})).notes.join('\n')
+    const here = await preview('n1')
+    t.match(here, 'lacks the volume "plain". It stays as it is on n1')
+    t.match(here, 'lacks the volume "pooled". It stays behind with the replaced data on n1')
+    t.match(here, 'the volume "shop_db" on n1')
+    t.notMatch(here, /"shop_plain"|lacks the volume "db"/)
+    t.match(await preview('n2'), /"shop_plain" on n1.*lacks the volume "plain". It stays behind/s)
+  },
+)

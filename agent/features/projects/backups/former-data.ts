@@ -1,0 +1,108 @@
+/* What a restore does with the data that a removed project has left. */
+
+import { isDeepStrictEqual } from 'node:util'
+import { type AccountEntry, accountPlaceText } from '../../../../providers/projects/data/account/account.ts'
+import { usualPlace } from '../../../../providers/projects/data/places.ts'
+import type { RestoredBackup } from '../../../../providers/projects/model/backups/restored.ts'
+import { areOverlapping, itemText } from '../../../../providers/projects/model/data-keys.ts'
+import { projectOf } from '../../../../providers/projects/model/groups.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
+import { without } from '../../../../providers/projects/model/record.ts'
+import { abridged } from '../../../../runtime/text.ts'
+import { takeAccount } from '../account/operations.ts'
+import type { RestoreSource } from './groups.ts'
+
+/** The places with the last data of a removed project, by group. */
+export type FormerData = ReadonlyMap<string, readonly AccountEntry[]>
+
+/** An item of which no restored backup knows, and one place that has it. */
+interface LaterItem {
+  readonly key: string
+  readonly entry: AccountEntry
+  /** The next version that mounts the item finds this place. */
+  readonly staysInUse: boolean
+}
+
+/** Returns what the hosts have of a project whose record names no data. */
+export async function formerDataOf(
+  context: Parameters<typeof takeAccount>[0],
+  project: string,
+  signal: AbortSignal,
+): Promise<FormerData> {
+  if (context.store.projects.values.get(project)?.current != null) return new Map()
+  const { places } = await takeAccount(context, project, { signal })
+  const current = places.filter(({ state }) => state === 'live' || state === 'standby')
+  return Map.groupBy(current, ({ group }) => group)
+}
+
+/** Names these places and their hosts; undefined if there is none. */
+export function replacesOf(entries: readonly AccountEntry[] = []): RestoredBackup['replaces'] {
+  if (entries.length === 0) return undefined
+  const texts = [...Map.groupBy(entries, ({ place }) => accountPlaceText(place))].map(
+    ([text, copies]) => `${text} on ${hostsText(copies)}`,
+  )
+  return { nodes: [...new Set(entries.map(({ node }) => node))], text: abridged(texts, 5) }
+}
+
+/** Notes the replaced pools in a record whose restore has got its host, and stops calling replaced what stays in use there. */
+export function withFormerData(
+  record: Project,
+  former: FormerData,
+  sources: readonly RestoreSource[],
+): Project {
+  const { name, move } = record
+  const entries = former.get(name) ?? []
+  const pools = [...new Set(entries.flatMap(({ place }) => ('pool' in place ? place.pool : [])))]
+  const next = pools.length === 0 ? record : { ...record, replacedPools: pools }
+  const staying = laterItemsOf(record, former, sources).flatMap(({ entry, staysInUse }) =>
+    staysInUse ? entry : [],
+  )
+  if (staying.length === 0 || move?.backup?.replaces === undefined) return next
+  const replaces = replacesOf(entries.filter((entry) => !staying.includes(entry)))
+  const backup = { ...without(move.backup, 'replaces'), ...(replaces && { replaces }) }
+  return { ...next, move: { ...move, backup } }
+}
+
+/** Says what becomes of the items that the removed project has got since the backup. */
+export function laterItemNotes(
+  record: Project,
+  former: FormerData,
+  sources: readonly RestoreSource[],
+): readonly string[] {
+  return [...Map.groupBy(laterItemsOf(record, former, sources), ({ key }) => key)].map(([key, items]) => {
+    const fate = items.some(({ staysInUse }) => staysInUse)
+      ? `It stays as it is on ${record.move?.to}, for the next version that mounts it.`
+      : `It stays behind with the replaced data on ${hostsText(items.map(({ entry }) => entry))}, and no later version continues with it.`
+    return `The backup lacks ${itemText(key)}. ${fate}`
+  })
+}
+
+function laterItemsOf(
+  record: Project,
+  former: FormerData,
+  sources: readonly RestoreSource[],
+): readonly LaterItem[] {
+  const { name, move } = record
+  // The backup of one copy says nothing about the data of the other copies.
+  const isOfOneCopy = sources.some(({ found }) => found.copy !== '')
+  if (move?.backup === undefined || isOfOneCopy) return []
+  const saved = sources.flatMap(({ manifest }) => manifest.version.shape.data)
+  // A volume that was renamed in the Compose file may have kept its name in Docker.
+  const isSaved = (key: string, place: unknown): boolean =>
+    saved.some(
+      (item) =>
+        areOverlapping(item.key, key) || isDeepStrictEqual(usualPlace(projectOf(record), item, ''), place),
+    )
+  return (former.get(name) ?? []).flatMap((entry) => {
+    const { node, place, inside = [] } = entry
+    const items = 'pool' in place ? inside : [{ key: entry.key, name: place }]
+    const staysInUse = node === move.to && !('pool' in place)
+    return items
+      .filter((item) => !isSaved(item.key, item.name))
+      .map(({ key }) => ({ key, entry, staysInUse }))
+  })
+}
+
+function hostsText(entries: readonly AccountEntry[]): string {
+  return [...new Set(entries.map(({ node }) => node))].join(' and ')
+}
