@@ -32,6 +32,13 @@ export function guardsAddedBy(words: string, spec: Spec | undefined): Guard[] {
   ]
 }
 
+/** Returns the logins in labels that a restore says it keeps (domains.md, "A route keeps its guard"). */
+export function loginsKeptIn({ name }: Identity, text: string): LabelLogin[] {
+  const kept = /^The project keeps the middleware .*/m.exec(text)?.[0] ?? ''
+  const routers = { labels: name, path: `${name}-admin` }
+  return (['labels', 'path'] as const).filter((login) => kept.includes(`"${routers[login]}-login"`))
+}
+
 /** Returns the guards that a command removes on purpose. A rollback or a restore never does, whatever its files have. */
 export function guardsRemovedBy(words: string, spec: Spec | undefined): Guard[] {
   if (words.startsWith('projects release ')) return [...GUARDS]

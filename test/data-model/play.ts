@@ -8,7 +8,7 @@ import { audit } from './audit.ts'
 import { Claims } from './claims.ts'
 import type { Cluster } from './cluster.ts'
 import { composeFile, folderOf, type Mount, type Spec } from './compose.ts'
-import { guardsAddedBy, guardsRemovedBy } from './guards.ts'
+import { guardsAddedBy, guardsRemovedBy, loginsKeptIn } from './guards.ts'
 import { checkLibraries } from './libraries.ts'
 import { checkServers } from './meddling.ts'
 import { type Contents, either, Model, type Possible, type Project } from './model.ts'
@@ -189,7 +189,8 @@ export class Play {
     const printed = await this.command(project, isVerbose ? `${words} --verbose` : words, isByColleague)
     const ended = { ...printed, isDone: printed.isDone || DONE_BUT_CLOSED.test(printed.text) }
     if (printed.isDone) this.report(...(await this.#claims.judgeDone(project, words, printed.text)))
-    if (ended.isDone) await visitor.keepOut(project, guardsAddedBy(words, spec))
+    if (ended.isDone)
+      await visitor.keepOut(project, [...guardsAddedBy(words, spec), ...loginsKeptIn(project, printed.text)])
     if (ended.isDone && isDeploy && spec) visitor.retirePasswords(project, spec)
     const isInterrupted = ended.isDone && interruption !== undefined
     if (isInterrupted) await interruption()

@@ -173,7 +173,7 @@ function laterGuardsNote({ guards }: Project, { guardedRoutes = [] }: Version['s
   const later = new Set(guards?.routes.flatMap(({ middlewares }) => middlewares)).difference(saved)
   return (
     later.size > 0 &&
-    `The project keeps the middleware "${[...later].join('", "')}" that its routes last had.`
+    `The project keeps the middleware "${[...later].join('", "')}" that its routes had at its removal or at its newest backup.`
   )
 }
 
