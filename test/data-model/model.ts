@@ -38,6 +38,8 @@ export interface Project extends Identity {
   plain: { readonly host: string; readonly folder: string; readonly spec: Spec } | null
   /** It has run, and nothing has happened since that may keep it down. */
   mustRun: boolean
+  /** A stop has failed, and the product has said that it stays in force. The services may still run. */
+  isStopping?: boolean
   hadPool: boolean
   /** The step `route` has shown it to the visitor. */
   isVisited?: boolean

@@ -216,6 +216,11 @@ export class Play {
     this.#follow(project, detail, hasTakenEffect ? spec : undefined, left, result.isDone)
     await endPulse(contents === undefined && !isInterrupted)
     visitor.noteChange(project)
+    project.isStopping =
+      detail?.summary.wanted === 'stopped' &&
+      !result.isDone &&
+      (project.isStopping || result.text.includes('The stop stays in force'))
+    if (project.isStopping) project.mustRun = false
     if (result.isDone)
       project.mustRun =
         detail?.summary.wanted === 'running' &&

@@ -139,7 +139,7 @@ export class Watch {
     const model = this.#model
     for (const id of vanished) Object.assign(model.store(id), { mayBeGone: true, possible: null })
     for (const project of model.projects.values()) {
-      project.mustRun = project.deployed !== null && runs(project, running)
+      project.mustRun = project.deployed !== null && !project.isStopping && runs(project, running)
       for (const { store, isDisposable } of project.deployed?.mounts ?? [])
         if (isDisposable) model.store(store).possible = null
     }

@@ -51,6 +51,7 @@ export function endLines(watched: WatchResult, first: ProjectDetail, tookMs: num
     watched.statesFailure ? text.charAt(0).toUpperCase() + text.slice(1) : `Failed: ${text}`,
     ...routeAdvice(first, project),
     ...dataAdvice(first, project),
+    ...stopAdvice(first, project),
   ]
 }
 
@@ -83,6 +84,16 @@ function dataAdvice(
   return [
     `If version ${rollout.to} has changed the data, as a migration does, restore them with:`,
     `  constellation projects rollback ${last.summary.name} --with-data`,
+  ]
+}
+
+/** A host that cannot stop a project now, as on a full disk, does so as soon as it can. */
+function stopAdvice({ rollout, move }: ProjectDetail, last: ProjectDetail | null): readonly string[] {
+  if (rollout !== null || move !== null || last?.summary.wanted !== 'stopped') return []
+  if (last.summary.state === 'stopped') return []
+  return [
+    'The stop stays in force, and is tried again. To take it back, run:',
+    `  constellation projects start ${last.summary.name}`,
   ]
 }
 
