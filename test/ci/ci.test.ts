@@ -36,12 +36,19 @@ t.test('each test of the repository is in the core or in one share', async (t) =
 })
 
 t.test('shares are filled by time, and a new test is in the core', async (t) => {
-  const times = { fixed: 5, a: 600, b: 600, c: 700, d: 100, huge: 2000 }
+  const times = { fixed: 5, a: 800, b: 850, c: 700, d: 800, e: 600, f: 100, huge: 1700 }
   const { core, shares } = divide(
     [...Object.keys(times), 'new'].map((name) => entry(name, 'lab', name === 'fixed' ? 'simulation' : null)),
     times,
   )
-  t.same([...core, ...shares].map(namesOf), [[], ['fixed'], ['new'], ['a', 'b', 'd'], ['c'], ['huge']])
+  t.same([...core, ...shares].map(namesOf), [
+    [],
+    ['fixed'],
+    ['new'],
+    ['huge', 'b', 'a'],
+    ['d', 'c', 'f'],
+    ['e'],
+  ])
 })
 
 t.test('the shares that the changes affect take turns, and else all do', async (t) => {

@@ -19,12 +19,16 @@ export interface Division {
 }
 
 /** How many entries of a kind run at a time. A lab waits for much of its time, so two keep two cores busy. */
-export const JOBS = { lint: 1, short: 6, simulated: 2, long: 3, trial: 3, lab: 2 } as const satisfies Record<
-  Entry['kind'],
-  number
->
-/** The core leaves this much of a run's 50 minutes. An entry that takes longer is a share of its own. */
-const SHARE_SECONDS = 780
+export const JOBS: Readonly<Record<Entry['kind'], number>> = {
+  lint: 1,
+  short: 6,
+  simulated: 2,
+  long: 3,
+  trial: 2,
+  lab: 2,
+}
+/** The core leaves this much of a run's 50 minutes. Only a single entry makes a share longer. */
+const SHARE_SECONDS = 900
 
 /** Puts each entry into a tier or into one share. One that `times` does not name is new, and stays among the contracts until it is timed. */
 export function divide(entries: readonly Entry[], times: Times): Division {
@@ -35,23 +39,30 @@ export function divide(entries: readonly Entry[], times: Times): Division {
   const shared = byTier.get(null) ?? []
   return {
     core: TIERS.map((name) => {
-      // The longest begin first, so that no file runs alone at the end.
-      const own = (byTier.get(name) ?? []).toSorted((a, b) => (times[b.name] ?? 0) - (times[a.name] ?? 0))
+      const own = longestFirst(byTier.get(name) ?? [], times)
       return { name, entries: own, seconds: durationOf(own, times) + (times[name] ?? 0) }
     }),
     shares: packed(shared, times).map((share, at) => ({
       name: `share ${at + 1}`,
-      entries: share,
+      entries: longestFirst(share, times),
       seconds: durationOf(share, times),
     })),
   }
 }
 
-/** Puts each entry into the first share that has room for it. */
+/** The longest begin first, so that no entry runs alone at the end. */
+function longestFirst(entries: readonly Entry[], times: Times): readonly Entry[] {
+  return entries.toSorted((a, b) => (times[b.name] ?? 0) - (times[a.name] ?? 0))
+}
+
+/** Puts each entry into the first share that has room for it, which a share also has beside a very long entry. */
 function packed(entries: readonly Entry[], times: Times): readonly Entry[][] {
   const shares: Entry[][] = []
-  for (const entry of entries) {
-    const share = shares.find((each) => durationOf([...each, entry], times) <= SHARE_SECONDS)
+  const fits = (share: readonly Entry[]): boolean =>
+    durationOf(share, times) <= Math.max(SHARE_SECONDS, ...share.map(({ name }) => times[name] ?? 0))
+  const isVeryLong = ({ name }: Entry): boolean => (times[name] ?? 0) > SHARE_SECONDS
+  for (const entry of [...entries.filter(isVeryLong), ...entries.filter((each) => !isVeryLong(each))]) {
+    const share = shares.find((each) => fits([...each, entry]))
     if (share === undefined) shares.push([entry])
     else share.push(entry)
   }
