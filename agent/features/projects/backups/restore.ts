@@ -244,8 +244,8 @@ export async function restoreBackup(
     const items =
       sources.find((each) => each.name === record.name && !each.isOfOtherGroup)?.manifest.items ?? []
     const keys = items.flatMap(({ key, isExcluded }) => (isExcluded ? [] : key))
-    const others = (formerData.get(record.name)?.places ?? []).flatMap(({ node, place }) =>
-      node === record.move?.to ? place : [],
+    const others = (formerData.get(record.name) ?? []).flatMap(({ node, place }) =>
+      node === record.move?.to && !('pool' in place) ? place : [],
     )
     if (keys.length > 0) await requireUnusedFor(context, record, signal, { keys, others })
   }
