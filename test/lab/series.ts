@@ -1,4 +1,4 @@
-/* Which groups share their hosts. Setting three hosts up takes as long as many a group, and most of the processor time. */
+/* Which groups share their hosts. Setting three hosts up takes as long as many a group. */
 
 import type { Group } from './projects/groups.ts'
 

@@ -27,13 +27,14 @@ async function observe(socket: string, folder: string): Promise<unknown[]> {
       await docker('container inspect web'),
     )
     const { Binds, NetworkMode, RestartPolicy, LogConfig } = HostConfig
-    const variables = Config.Env.filter((each) => each.startsWith('OTEL'))
+    // The real command sends variables and binds in an order that differs from run to run.
+    const variables = Config.Env.filter((each) => each.startsWith('OTEL')).sort()
     return [
       State.Status,
       RestartCount,
       Config.Labels,
       variables,
-      Binds,
+      Binds?.toSorted(),
       NetworkMode,
       RestartPolicy,
       LogConfig,

@@ -144,3 +144,13 @@ t.test('a slow site is checked too, and so is one that has only a path', async (
     t.match((await n1.run('status')).out, /answers 500 to HEAD \/health/, 'an error at that path is reported')
   })
 })
+
+t.test('a route whose only copy is on a cordoned host names the cordon', async (t) => {
+  await withSite(2, async (site) => {
+    const [n1] = site.servers
+    await site.deploy(fileOf('one'))
+    await n1.must('cordon n1')
+    await until(async () => !(await site.answers('shop.test/')).includes('200'))
+    t.match(printed(await site.tryDeploy(fileOf('two'))), /n1 is cordoned, and gets no requests until/)
+  })
+})
