@@ -21,8 +21,7 @@ export async function faultScenarios(t: Test, site: PoolSite): Promise<void> {
   let pool = await livePool(pools, 'shop')
   const [live, image] = [`${pool.path}/live`, `${folder}/small/.pools/shop/image`]
   const restartAgent = async (state?: string): Promise<void> => {
-    await pools.stop()
-    pools = site.agent('small', state)
+    pools = await site.restart('small', state)
     pool = pools.get('shop')
   }
 

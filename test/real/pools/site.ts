@@ -60,7 +60,7 @@ export async function shareMounts({ folder }: RealEngine): Promise<void> {
 export class PoolSite {
   readonly real = new RealEngine('docker')
   readonly folder = this.real.folder
-  readonly #agents: HostPools[] = []
+  readonly #agents = new Map<string, HostPools>()
 
   async start(): Promise<void> {
     await shareMounts(this.real)
@@ -69,12 +69,25 @@ export class PoolSite {
   }
 
   async close(): Promise<void> {
-    for (const agent of this.#agents) await agent.stop()
+    for (const agent of this.#agents.values()) await agent.stop()
     await this.real.close()
   }
 
-  /** Returns one run of a node's agent. Its `data_dir` is the folder with the node's name. */
-  agent(node: string, state = 'state', sources = SOURCES): HostPools {
+  /**
+   * Returns the agent of a node. Its `data_dir` is the folder with the node's name. A node never has two, because an idle one would
+   * remove the helper that the other is just starting.
+   */
+  agent(node: string): HostPools {
+    return this.#agents.get(node) ?? this.#newAgent(node, 'state', SOURCES)
+  }
+
+  /** Stops the agent of a node if it has one, and returns its next run. */
+  async restart(node: string, state = 'state', sources = SOURCES): Promise<HostPools> {
+    await this.#agents.get(node)?.stop()
+    return this.#newAgent(node, state, sources)
+  }
+
+  #newAgent(node: string, state: string, sources: string): HostPools {
     const engine = new DockerEngine({ address: { kind: 'unix', path: this.real.socket } })
     const options = {
       node,
@@ -83,7 +96,7 @@ export class PoolSite {
       sources,
     }
     const agent = new HostPools(options, { engine, log: memoryLog().log })
-    this.#agents.push(agent)
+    this.#agents.set(node, agent)
     return agent
   }
 

@@ -28,7 +28,7 @@ async function agentOf(site: PoolSite, node: string, world: World, bootId = 'fir
   const storage = new Storage(new DockerEngine({ address: { kind: 'unix', path: site.real.socket } }), node)
   const host = {
     ...{ node, dataDir, storage, marks: new DataMarks(storage, dataDir), log: memoryLog().log },
-    pools: site.agent(node),
+    pools: await site.restart(node),
     trash: trashOf(node, site.real),
     stateDir: join(site.folder, 'state', node),
     now: () => ({ bootId, uptimeMs: performance.now() + world.skippedMs, wallMs: Date.now() }),

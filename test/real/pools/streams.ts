@@ -114,8 +114,8 @@ export async function streamScenarios(t: Test, site: PoolSite): Promise<void> {
       await sh(site.folder, 'btrfs subvolume list native; find plain/.pools native/.pools -mindepth 1'),
       '',
     )
-    await Promise.all([plain.stop(), native.stop()])
-    t.same(await site.agent('native').list(signal), [])
+    const [, next] = await Promise.all([plain.stop(), site.restart('native')])
+    t.same(await next.list(signal), [])
     t.same(await site.helpers('native'), [])
   })
 }

@@ -11,8 +11,7 @@ const WRITER = 'set -e; exec >>/data/numbers; i=0; while :; do echo $i; i=$((i+1
 
 export async function upgradeScenario(t: Test, site: PoolSite): Promise<void> {
   await t.test('an upgrade replaces the helper while a container writes to a mounted pool', async (t) => {
-    const earlier = site.agent('upgraded')
-    const { path } = await livePool(earlier, 'shop')
+    const { path } = await livePool(site.agent('upgraded'), 'shop')
     const numbersIn = (subvolume: string): string[] =>
       readOrEmpty(`${path}/${subvolume}/data/numbers`).split('\n').slice(0, -1)
     const writesMore = (): Promise<unknown> => {
@@ -32,11 +31,10 @@ export async function upgradeScenario(t: Test, site: PoolSite): Promise<void> {
     ]
     t.equal(mounted.length, 1)
 
-    await earlier.stop()
     // A program at another path changes the helper's definition, as an upgrade does.
     const release = join(site.folder, 'next-release')
     symlinkSync(SOURCES, release)
-    const pools = site.agent('upgraded', 'state', release)
+    const pools = await site.restart('upgraded', 'state', release)
     t.match(await pools.get('shop').contents(signal), { live: [1] })
     const successors = await site.helpers('upgraded')
     t.equal(successors.length, 1)
