@@ -81,14 +81,6 @@ export async function syncDisks(signal: AbortSignal): Promise<void> {
   })
 }
 
-/**
- * Begins `syncDisks` for a mark that was just written, and does not hold up the writer. Otherwise a power cut within half a minute
- * would leave the mark empty, and the host would also forget what the mark had said before.
- */
-export function syncDisksSoon(): void {
-  syncDisks(new AbortController().signal).catch(() => {})
-}
-
 const LOCAL_FILE_SYSTEMS = /^(ext[234]|xfs|btrfs|zfs|f2fs|bcachefs|overlay)$/
 
 /** Tells whether no other host can see a path. A folder that the agent's sandbox hides counts as unknown. */

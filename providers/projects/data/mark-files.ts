@@ -4,8 +4,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { isObject, parseJson } from '../../../runtime/json.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import { compareText } from '../../../runtime/text.ts'
+import { abortable } from '../../../runtime/wait.ts'
 import type { DataPlace } from '../model/project.ts'
-import { syncDisksSoon } from './file-systems.ts'
+import { syncDisks } from './file-systems.ts'
 import {
   type BackedUpMark,
   type BlockedMark,
@@ -27,7 +28,7 @@ import {
 } from './marks.ts'
 import { holds } from './places.ts'
 import { isMissingPath, type Storage, TOP } from './storage.ts'
-import { entriesOf, TYPES, tarOf } from './tar.ts'
+import { entriesOf, TYPES } from './tar.ts'
 
 type Mark =
   | UsedMark
@@ -44,6 +45,7 @@ type Mark =
   | RestoreMark
   | NoteMark
   | ProofMark
+type StoredMark = Readonly<Record<string, unknown>>
 type MarkName =
   | 'used'
   | 'known'
@@ -63,6 +65,8 @@ type MarkName =
 
 /** No project has a dot in its name. */
 const FOLDER = '.marks'
+/** Begins the name of the file with the previous content of a mark. That file counts only while the mark's own is there and damaged. */
+const FORMER = 'former.'
 const MARK_BYTES_MAX = 1024 * 1024
 
 /**
@@ -77,6 +81,8 @@ export class DataMarks {
   readonly #storage: Storage
   readonly #dataDir: () => string
   readonly #queues = new Map<string, SerialQueue>()
+  /** The syncs that are under way, by the path of the mark whose write began them. */
+  readonly #syncs = new Map<string, Promise<void>>()
 
   constructor(storage: Storage, dataDir: () => string) {
     this.#storage = storage
@@ -106,22 +112,26 @@ export class DataMarks {
     }
   }
 
-  async #readFiles(
-    project: string,
-    signal: AbortSignal,
-  ): Promise<ReadonlyMap<string, Readonly<Record<string, unknown>>>> {
-    const files = new Map<string, Readonly<Record<string, unknown>>>()
+  async #readFiles(project: string, signal: AbortSignal): Promise<ReadonlyMap<string, StoredMark>> {
+    const files = new Map<string, StoredMark | null>()
     const collect = async (tar: AsyncIterable<Buffer>) => {
-      for await (const { name, type, size, content } of entriesOf(tar)) {
-        if (type !== TYPES.file || size > MARK_BYTES_MAX) continue
-        const mark = parseJson((await buffer(content)).toString())
-        if (isObject(mark) && isObject(mark.places ?? mark.disks)) files.set(posix.basename(name), mark)
+      for await (const { name, type, size, linkTo, content } of entriesOf(tar)) {
+        if (type === TYPES.file && size <= MARK_BYTES_MAX)
+          files.set(posix.basename(name), parseMark(await buffer(content)))
+        // During a write, both names belong to one file, and the archive has its content only under the first.
+        if (type === TYPES.hardLink)
+          files.set(posix.basename(name), files.get(posix.basename(linkTo)) ?? null)
       }
     }
     await this.#storage.read({ path: this.#folderOf(project) }, TOP, signal, collect).catch((error) => {
       if (!isMissingPath(error)) throw error
     })
-    return files
+    const marks = new Map<string, StoredMark>()
+    for (const [name, own] of files) {
+      const mark = own ?? files.get(`${FORMER}${name}`)
+      if (mark && !name.startsWith(FORMER)) marks.set(name, mark)
+    }
+    return marks
   }
 
   async read(project: string, signal: AbortSignal): Promise<ProjectMarks> {
@@ -148,16 +158,28 @@ export class DataMarks {
     }
   }
 
-  /** Replaces a mark, and begins to sync it. Await `syncDisks` before a step that relies on the mark. */
+  /**
+   * Replaces a mark, and begins to sync it. After a power cut the mark has its new content or its previous one, so await `syncDisks`
+   * before a step that relies on the new content.
+   */
   async write(project: string, name: MarkName, mark: Mark, signal: AbortSignal): Promise<void> {
-    const path = this.#folderOf(project)
-    const tar = tarOf(fileOf(name), Buffer.from(`${JSON.stringify(mark)}\n`))
-    await this.#storage.writeInto(path, tar, signal).catch(async (error) => {
+    const [folder, path] = [this.#folderOf(project), this.pathOf(project, name)]
+    const file = {
+      name: fileOf(name),
+      formerName: `${FORMER}${fileOf(name)}`,
+      content: Buffer.from(`${JSON.stringify(mark)}\n`),
+      isWhole: (content: Buffer) => parseMark(content) !== null,
+    }
+    // The previous content is of use only once it is on the disk.
+    await abortable(this.#syncs.get(path) ?? Promise.resolve(), signal)
+    await this.#storage.replaceFile(folder, file, signal).catch(async (error) => {
       if (!isMissingPath(error)) throw error
-      await this.#storage.create({ path }, {}, signal)
-      await this.#storage.writeInto(path, tar, signal)
+      await this.#storage.create({ path: folder }, {}, signal)
+      await this.#storage.replaceFile(folder, file, signal)
     })
-    syncDisksSoon()
+    const forget = (): void => void (this.#syncs.get(path) === sync && this.#syncs.delete(path))
+    const sync: Promise<void> = syncDisks(new AbortController().signal).then(forget, forget)
+    this.#syncs.set(path, sync)
   }
 
   erase(project: string, name: MarkName, signal: AbortSignal): Promise<void> {
@@ -166,7 +188,9 @@ export class DataMarks {
 
   /** Deletes marks in this order. They may be missing. */
   async eraseAll(project: string, names: readonly MarkName[], signal: AbortSignal): Promise<void> {
-    await this.#storage.deleteFrom(this.#folderOf(project), names.map(fileOf), signal).catch((error) => {
+    // A deletion empties the file first, and the previous content must not come back then.
+    const files = names.map(fileOf).flatMap((file) => [`${FORMER}${file}`, file])
+    await this.#storage.deleteFrom(this.#folderOf(project), files, signal).catch((error) => {
       if (!isMissingPath(error)) throw error
     })
   }
@@ -200,4 +224,10 @@ export class DataMarks {
 
 function fileOf(name: MarkName): string {
   return `${name.replace(/[^\w-]/g, '')}.json`
+}
+
+/** Returns null for a file that is empty, cut off, or no mark. */
+function parseMark(content: Buffer): StoredMark | null {
+  const mark = parseJson(content.toString())
+  return isObject(mark) && isObject(mark.places ?? mark.disks) ? mark : null
 }

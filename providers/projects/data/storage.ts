@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { posix } from 'node:path'
 import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
 import type Docker from 'dockerode'
 import { messageOf } from '../../../runtime/errors.ts'
 import { Garbage } from '../../../runtime/garbage.ts'
@@ -27,6 +28,14 @@ export type PathContent = 'missing' | 'empty' | 'filled' | 'file'
 export type EntryAt = (
   subpath: string,
 ) => Promise<{ readonly type: 'folder' | 'file' | 'link' | 'other'; readonly leadsTo: string | null } | null>
+
+/** The new content of a file, and the name under which its old content is kept. */
+interface ReplacedFile {
+  readonly name: string
+  readonly formerName: string
+  readonly content: Buffer
+  readonly isWhole: (content: Buffer) => boolean
+}
 
 /** How long a transfer may stand still. */
 export const STALL_MS = 60_000
@@ -216,6 +225,21 @@ export class Storage {
     )
   }
 
+  /**
+   * Replaces a small file in a folder that exists. The engine can neither rename nor sync, so a power cut or a full disk can leave the
+   * new file empty or cut off. The old file therefore gets the second name `formerName` first, unless `isWhole` rejects its content.
+   */
+  replaceFile(folder: string, file: ReplacedFile, signal: AbortSignal): Promise<void> {
+    const { name, formerName, content, isWhole } = file
+    return this.#mounting(mountOf({ path: folder }, '/in', false), signal, async (id) => {
+      const put = (tar: Buffer) => this.#put(id, tar, signal, STALL_MS)
+      const old = await this.#archive(id, `/in/${name}`, signal, firstContentOf).catch(unlessStatus(404))
+      if (old === null) await put(tarOf(formerName, { linkTo: name })).catch(unlessRefused)
+      else if (isWhole(old)) await put(tarOf(formerName, { linkTo: name }))
+      await put(tarOf(name, content))
+    })
+  }
+
   /** Deletes a volume. False if a container other than the anchor uses it. */
   async deleteVolume(name: string, signal: AbortSignal): Promise<boolean> {
     await this.#helpers.sweep(signal)
@@ -242,9 +266,7 @@ export class Storage {
       for (const name of names) {
         // The API has no call that deletes. But it clears the way for an entry first, also for a link that it then cannot make.
         await put(tarOf(name, Buffer.alloc(0)))
-        await put(tarOf(name, { linkTo: `.${randomBytes(8).toString('hex')}` })).catch((error) => {
-          if (!(error instanceof DockerError && error.code === 'DKR_REFUSED')) throw error
-        })
+        await put(tarOf(name, { linkTo: `.${randomBytes(8).toString('hex')}` })).catch(unlessRefused)
       }
     })
   }
@@ -395,6 +417,16 @@ export function isMissingPath(error: unknown): boolean {
   return (
     refusalIn(error)?.status === 400 && /source path does not exist|not a directory/.test(messageOf(error))
   )
+}
+
+/** Ignores the refusal of a hard link to a missing file. By then the engine has deleted what had the name of the link. */
+function unlessRefused(error: unknown): void {
+  if (!(error instanceof DockerError && error.code === 'DKR_REFUSED')) throw error
+}
+
+async function firstContentOf(tar: AsyncIterable<Buffer>): Promise<Buffer | null> {
+  for await (const { content } of entriesOf(tar)) return await buffer(content)
+  return null
 }
 
 /** Reads no more of an archive than it takes to tell what it holds. */

@@ -138,8 +138,7 @@ async function readClaims(folder: string, dataDir: string): Promise<Record<strin
   const names = new Set([...(await list('.marks')), ...pools].map((name) => name.replace(/\..*/s, '')))
   const claims = new Map<string, StoredClaims>()
   for (const name of [...names].filter(Boolean).sort()) {
-    const read = async (mark: string): Promise<unknown> =>
-      parseJson(await readFile(join(folder, '.marks', name, `${mark}.json`), 'utf8').catch(() => '')) ?? null
+    const read = (mark: string): Promise<unknown> => readMark(join(folder, '.marks', name), `${mark}.json`)
     claims.set(name, {
       ...{ used: await read('used'), shown: await read('shown'), identity: await read('identity') },
       pools: pools.flatMap((pool) =>
@@ -148,6 +147,14 @@ async function readClaims(folder: string, dataDir: string): Promise<Record<strin
     })
   }
   return Object.fromEntries(claims)
+}
+
+/** Reads a mark as `DataMarks` does: if a power cut has damaged its file, the previous content counts. */
+async function readMark(folder: string, file: string): Promise<unknown> {
+  const read = (name: string): Promise<string | null> =>
+    readFile(join(folder, name), 'utf8').catch(() => null)
+  const text = await read(file)
+  return text === null ? null : (parseJson(text) ?? parseJson((await read(`former.${file}`)) ?? '') ?? null)
 }
 
 /** Returns the values of all fields that are called `path`. */

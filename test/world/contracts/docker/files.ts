@@ -146,4 +146,17 @@ export const FILES: Observations = {
       missing: await verdictOf(storage.readWithin({ path: from }, 'missing', NEVER, listingOf)),
     }
   },
+
+  async 'a file that is replaced, and its former content'(s) {
+    const [storage, folder] = [new Storage(s.engine, 'n1'), `${s.setting.folder}/replaced`]
+    mkdirSync(folder)
+    writeFileSync(`${folder}/former`, 'stale')
+    const seen = []
+    for (const text of ['one', '', 'two', 'three']) {
+      const file = { name: 'file', formerName: 'former', content: Buffer.from(text) }
+      await storage.replaceFile(folder, { ...file, isWhole: ({ length }) => length > 0 }, NEVER)
+      seen.push(readdirSync(folder).map((name) => `${name}: ${readFileSync(`${folder}/${name}`)}`))
+    }
+    return seen
+  },
 }
