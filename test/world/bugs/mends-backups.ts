@@ -60,6 +60,11 @@ export const MENDS: readonly Bug[] = [
     [`${FEATURE}/backups/restore.ts`, '...canaryNotes(sources, search),', ''],
   ),
   mend(
+    'the restore of a removed project does not ask who uses its former data',
+    ['backups/all', 'a removed project is not restored', /the preview names the other user/],
+    [`${FEATURE}/backups/restore.ts`, '{ keys, others }', '{ keys, others: [] }'],
+  ),
+  mend(
     'a failed deploy keeps its backup settings',
     ['backups/all', 'a backup has the settings', /a failed deploy shortens no retention/],
     [`${FEATURE}/deploy/backups.ts`, '!isPolicy || from === null || version === from', 'true'],

@@ -7,6 +7,7 @@ import type {
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
 import { said, shows } from '../../operator.ts'
+import { APP } from '../../programs/application.ts'
 import { beforeRestic, DISK, type Ledger, newCluster, plugDisk, withLedger } from './ledger.ts'
 import { StoredBackups } from './stored.ts'
 
@@ -35,6 +36,27 @@ t.test('a project comes back after the loss of its host, and stays when that hos
     t.equal(await ledger.word(), 'new')
     t.equal(ledger.copiesOf('unsaved', n2), 1, safety('the writes after the backup stay on their host'))
     await ledger.reported(/n1 has both the data of the project "ledger" and all its backups/)
+  })
+})
+
+t.test('a removed project is not restored while another container uses its former data', async (t) => {
+  await withLedger(1, async (ledger, [n1]) => {
+    const docker = async (words: string) =>
+      t.match(await n1.host.run(['docker', ...words.split(' ')]), { code: 0 }, `docker ${words}`)
+    await ledger.open(n1)
+    plugDisk(n1)
+    await ledger.protect(DISK)
+    await ledger.note('unsaved')
+    await n1.must('projects remove ledger --yes')
+    await docker(`pull --quiet ${APP}`)
+    await docker(`run -d --name importer -v ledger_db:/volume ${APP}`)
+    const refusal = /the container "importer".*exit 1$/
+    t.match(await said(n1, 'projects restore ledger'), refusal, 'the preview names the other user')
+    t.match(await said(n1, 'projects restore ledger --yes'), refusal, 'the restore is refused')
+    t.match(await n1.api('projects'), { projects: [] }, 'the refusal has brought no project back')
+    await docker('rm -f importer')
+    await ledger.must('restore')
+    t.equal(await ledger.word(), 'saved', safety('the data are restored'))
   })
 })
 
