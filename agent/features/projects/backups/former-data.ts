@@ -16,7 +16,7 @@ import type { RestoreSource } from './groups.ts'
 export type FormerData = ReadonlyMap<string, readonly AccountEntry[]>
 
 /** An item of which no restored backup knows, and one place that has it. */
-interface LaterItem {
+interface UnsavedItem {
   readonly key: string
   readonly entry: AccountEntry
   /** The next version that mounts the item finds this place. */
@@ -44,32 +44,30 @@ export function replacesOf(entries: readonly AccountEntry[] = []): RestoredBacku
   return { nodes: [...new Set(entries.map(({ node }) => node))], text: abridged(texts, 5) }
 }
 
-/** Notes the replaced pools in a record whose restore has got its host, and stops calling replaced what stays in use there. */
+/**
+ * Adds the replaced pools to a record whose restore has got its host, and stops calling replaced what stays in use there.
+ * The notes say what becomes of the items that the removed project has got since the backup.
+ */
 export function withFormerData(
   record: Project,
   former: FormerData,
   sources: readonly RestoreSource[],
-): Project {
+): { readonly record: Project; readonly notes: readonly string[] } {
   const { name, move } = record
   const entries = former.get(name) ?? []
   const pools = [...new Set(entries.flatMap(({ place }) => ('pool' in place ? place.pool : [])))]
   const next = pools.length === 0 ? record : { ...record, replacedPools: pools }
-  const staying = laterItemsOf(record, former, sources).flatMap(({ entry, staysInUse }) =>
-    staysInUse ? entry : [],
-  )
-  if (staying.length === 0 || move?.backup?.replaces === undefined) return next
+  const unsaved = unsavedItemsOf(record, entries, sources)
+  const notes = unsavedItemNotes(record, unsaved)
+  const staying = unsaved.flatMap(({ entry, staysInUse }) => (staysInUse ? entry : []))
+  if (staying.length === 0 || move?.backup?.replaces === undefined) return { record: next, notes }
   const replaces = replacesOf(entries.filter((entry) => !staying.includes(entry)))
   const backup = { ...without(move.backup, 'replaces'), ...(replaces && { replaces }) }
-  return { ...next, move: { ...move, backup } }
+  return { record: { ...next, move: { ...move, backup } }, notes }
 }
 
-/** Says what becomes of the items that the removed project has got since the backup. */
-export function laterItemNotes(
-  record: Project,
-  former: FormerData,
-  sources: readonly RestoreSource[],
-): readonly string[] {
-  return [...Map.groupBy(laterItemsOf(record, former, sources), ({ key }) => key)].map(([key, items]) => {
+function unsavedItemNotes(record: Project, unsaved: readonly UnsavedItem[]): readonly string[] {
+  return [...Map.groupBy(unsaved, ({ key }) => key)].map(([key, items]) => {
     const fate = items.some(({ staysInUse }) => staysInUse)
       ? `It stays as it is on ${record.move?.to}, for the next version that mounts it.`
       : `It stays behind with the replaced data on ${hostsText(items.map(({ entry }) => entry))}, and no later version continues with it.`
@@ -77,12 +75,12 @@ export function laterItemNotes(
   })
 }
 
-function laterItemsOf(
+function unsavedItemsOf(
   record: Project,
-  former: FormerData,
+  entries: readonly AccountEntry[],
   sources: readonly RestoreSource[],
-): readonly LaterItem[] {
-  const { name, move } = record
+): readonly UnsavedItem[] {
+  const { move } = record
   // The backup of one copy says nothing about the data of the other copies.
   const isOfOneCopy = sources.some(({ found }) => found.copy !== '')
   if (move?.backup === undefined || isOfOneCopy) return []
@@ -93,7 +91,7 @@ function laterItemsOf(
       (item) =>
         areOverlapping(item.key, key) || isDeepStrictEqual(usualPlace(projectOf(record), item, ''), place),
     )
-  return (former.get(name) ?? []).flatMap((entry) => {
+  return entries.flatMap((entry) => {
     const { node, place, inside = [] } = entry
     const items = 'pool' in place ? inside : [{ key: entry.key, name: place }]
     const staysInUse = node === move.to && !('pool' in place)

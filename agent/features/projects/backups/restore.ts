@@ -37,7 +37,7 @@ import { KitSource } from '../kit/restoring.ts'
 import { chosenBackup, passedOverNotes, withoutMisdated } from './choice.ts'
 import type { BackupsContext } from './context.ts'
 import { versionsToKeep } from './current-version.ts'
-import { formerDataOf, laterItemNotes, replacesOf, withFormerData } from './former-data.ts'
+import { formerDataOf, replacesOf, withFormerData } from './former-data.ts'
 import { type RestoreSource, sourcesOfGroups, sparedGroups } from './groups.ts'
 import { formerGuardsOf, takenRouterIn } from './guards.ts'
 import { type FoundBackup, listingOf, searchBackups } from './listing.ts'
@@ -174,9 +174,10 @@ export async function restoreBackup(
     const begun = isOneCopy
       ? commands.map((command) => restoredFromBackup(old, command, cluster))
       : restoredTogether({ project: newName, commands, spared, former, formerGuards, keepsVersion }, cluster)
-    const records = begun
-      .map((record) => withFormerData(record, formerData, sources))
-      .map((each) => heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)))
+    const withFormer = begun.map((record) => withFormerData(record, formerData, sources))
+    const records = withFormer.map(({ record: each }) =>
+      heldAt(each, each.follows && context.sources.get(each.follows.source)?.revisions.at(-1)),
+    )
     const [main, ...groups] = records as [Project, ...Project[]]
     const saving =
       old === null && !isolation ? importSettings(context, chosen.manifest, content.bundle) : undefined
@@ -196,7 +197,7 @@ export async function restoreBackup(
       others: used.filter(({ id }) => id !== found.id),
       notes: [
         ...restoreNotes(records, sources, { problems: search.problems, targets, keepsVersion }, cluster),
-        ...(isolation ? [] : records.flatMap((record) => laterItemNotes(record, formerData, sources))),
+        ...(isolation ? [] : withFormer.flatMap(({ notes }) => notes)),
         ...(policy ? scheduleNotes(policy, cluster.nowMs) : []),
         ...(takenRouter
           ? [`${capitalized(takenRouter.message)}. Rename one of them, and deploy that project.`]
