@@ -54,7 +54,7 @@ export const REDIRECT: Scene<ProjectSite> = {
       await n1.must('systemctl stop constellation')
       await requireNoTrace(n1).finally(() => n1.must('systemctl start constellation'))
     })
-    await site.command('projects remove dns --yes')
+    await site.command('projects remove dns --volumes --yes')
     for (const host of site.lab.hosts) await events.check('a removed project', () => requireNoTrace(host))
     events.requireAllHeld()
   },
