@@ -159,4 +159,12 @@ export const BUGS: readonly Bug[] = [
     scene: [FILE, 'later items outlast the restore of a stopped project'],
     says: /the later items keep their data after a removal/,
   },
+  {
+    sentence: 'a host does not report the pool that it has kept after --no-standby',
+    edits: [
+      { file: 'providers/projects/data/standby/standbys.ts', from: 'this.#spared.size === 0', to: 'true' },
+    ],
+    scene: [FILE, 'an old holder that returns after'],
+    says: /project-unsent-writes/,
+  },
 ]

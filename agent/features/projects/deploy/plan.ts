@@ -336,7 +336,7 @@ function factsOf(
     data: change === null ? [] : dataEffectsByHost(inquiry, change, cluster),
     ...(change && plannedVariables(inquiry, change, cluster)),
     ...(edits.length > 0 && { edits }),
-    risks: change === null ? [] : poolRisks(inquiry, change),
+    risks: change === null ? [] : poolRisks(inquiry, change, cluster),
     ...(survival && { survival }),
     ...(next?.autoUpdate && { autoUpdate: next.autoUpdate.window }),
     adopts: hosts.filter((node) => found.includes(node)),

@@ -4,7 +4,7 @@ import { itemText } from '../../../../providers/projects/model/data-keys.ts'
 import { addressOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
 import { excludedOf, itemsText, lackedOn } from '../../../../providers/projects/model/pool-contents.ts'
-import { isPooled } from '../../../../providers/projects/model/pooled.ts'
+import { epochOf, isPooled } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import { isOnAll } from '../../../../providers/projects/model/record.ts'
 import { ROUND_MS, type Standby } from '../../../../providers/projects/model/standby.ts'
@@ -49,21 +49,25 @@ export function survivalOf(
     next.homes.some(({ places }) =>
       Object.keys(places).some((key) => !items.some((item) => item.key === key)),
     )
-  if (isTied || standby) return { ...withoutStandby(change), node: null, isChanged }
+  if (isTied || standby) return { ...withoutStandby(change, cluster), node: null, isChanged }
   if (items.length === 0) return null
   const verdict = withoutLocalData(change, cluster)
   return { ...verdict, brief: verdict.lines, node: null, isChanged }
 }
 
 /** Returns what a deploy interrupts and does to data because it adds, extends or removes a standby. */
-export function poolRisks({ standby: { dataBytes } }: DeployInquiry, change: DeployChange): PlanRisk[] {
+export function poolRisks(
+  { standby: { dataBytes } }: DeployInquiry,
+  change: DeployChange,
+  cluster: Cluster,
+): PlanRisk[] {
   const { next, version } = change
   const direction = conversionOf(next)
   const subject = version.shape.split ? `the group ${addressOf(next)}` : 'the project'
   const text = `${subject} stops while its data${dataBytes ? ` (${sizeText(dataBytes)})` : ''} are copied ${direction}${isPooled(next) ? '' : '; the originals are kept'}`
   const lines =
     next.standby?.isWanted === false
-      ? releaseLines(change)
+      ? releaseLines(change, cluster)
       : [...includedLines(change), ...excludedLines(change)]
   return [
     ...(direction === null ? [] : [{ kind: 'downtime' as const, text }]),
@@ -78,7 +82,7 @@ export function conversionOf(project: Project): 'into a pool' | 'out of the pool
   return isPooled(project) ? null : 'into a pool'
 }
 
-function withoutStandby(change: DeployChange): SurvivalVerdict {
+function withoutStandby(change: DeployChange, cluster: Cluster): SurvivalVerdict {
   const { next, hosts, version } = change
   if (hosts.length > 1 || isOnAll(next.placement)) {
     const verdict = 'no; each copy has its own data, which no other host has'
@@ -95,16 +99,22 @@ function withoutStandby(change: DeployChange): SurvivalVerdict {
       : [
           verdict,
           `${subjectOf(version)} stops briefly while its data are copied out of the pool`,
-          ...releaseLines(change),
+          ...releaseLines(change, cluster),
         ]
   return { takeover: 'none', brief: [`${verdict}, as it has no standby`], lines }
 }
 
-function releaseLines({ next, hosts }: DeployChange): string[] {
+function releaseLines({ next, hosts }: DeployChange, cluster: Cluster): string[] {
+  const formerHolders = [...cluster.poolsOf(next.name).values()].filter(
+    ({ pool, liveEpoch }) => pool === next.standby?.pool && liveEpoch > 0 && liveEpoch < epochOf(next),
+  )
   const pooled = Object.keys(next.homes[0]?.places ?? {}).map((key) => ({ key }))
   return [
     `the pools on all hosts are then deleted, with all snapshots${pooled.length > 0 ? ` of ${itemsText(pooled)}` : ''}`,
     'a host that has a trash keeps its pool there for seven days, so that room is not free yet',
+    ...formerHolders.map(
+      ({ node }) => `${node} may have writes that it had not sent, so its pool stays until you delete it`,
+    ),
     ...excludedOf(next).map(({ key }) => `moves and backups omit ${itemText(key)} until the next deploy`),
     ...(next.standby?.includes ?? []).map((path) =>
       !path.startsWith('/')

@@ -31,6 +31,7 @@ import { LEVEL } from '../../../cluster/levels/table.ts'
 import type { Host } from '../../../contract/host.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { ACCOUNT_REPORT, type AccountQuestion } from '../account/hosts.ts'
+import { sparedPoolFindings } from '../findings/spared-pools.ts'
 import { earlyReaderFindings, standInFindings, takenNameFindings } from '../findings/taken-names.ts'
 import { DEFAULT_DATA_DIR, type ProjectsOptions } from '../settings.ts'
 import { onDemand } from './on-demand.ts'
@@ -140,6 +141,7 @@ export function setUpOwnData(
       }),
   })
   const standbys = () => pools().standbys
+  host.findings.add({ find: () => (peek() ? sparedPoolFindings(node, standbys()) : []) })
   expireTrash(host, ages, own, () => pools().host)
   offerConfirmer(host, () => pools().confirmers)
   const survey = async (question: SurveyQuestion, signal: AbortSignal): Promise<HostSurvey> =>

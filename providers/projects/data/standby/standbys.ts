@@ -51,6 +51,13 @@ interface StandbysCollaborators extends TakeoverWitnesses, StandbyContact {
   readonly onChange: () => void
 }
 
+/** A pool that its project no longer uses, and that stays because it may have writes that no other place has. */
+export interface SparedPool {
+  readonly project: Project
+  /** The folder with its subvolumes. */
+  readonly path: string
+}
+
 /** A copy begins to lag without any event, as while a transfer hangs. */
 const LOOK_MS = 2_000
 const SWEEP_RETRY_MS = 30_000
@@ -67,6 +74,8 @@ export class Standbys {
   readonly #sweeping: Loop
   /** The retired pools that this run of the agent has dealt with. */
   readonly #swept = new Set<string>()
+  /** Those of them that stay, by their names. */
+  readonly #spared = new Map<string, SparedPool>()
   readonly #dropping = new SerialQueue()
   /** Until a leader has confirmed the records, they may be old ones that this node replays. */
   #isConfirmed = false
@@ -228,6 +237,18 @@ export class Standbys {
       await this.#dropping.run(() => this.#drop(project, pool, epoch, signal))
   }
 
+  /** Returns the retired pools that `dropRetired` has spared, unless a user has deleted them or their project since. */
+  async sparedPools(signal: AbortSignal): Promise<readonly SparedPool[]> {
+    if (this.#spared.size === 0) return []
+    // A helper that does not answer must not hide the pools.
+    const existing = await this.#host.pools.list(signal).catch(() => [...this.#spared.keys()])
+    return existing.flatMap((name) => {
+      const spared = this.#spared.get(name)
+      const record = spared && this.#with.store.projects.values.get(spared.project.name)
+      return spared && record?.retiredPools?.some(({ pool }) => pool === name) ? spared : []
+    })
+  }
+
   /** Puts a snapshot into the trash for a user. @throws ProjectError `PRJ_REFUSED` if the snapshot is in use; PoolError */
   async deleteSnapshot(name: string, snapshot: string, signal: AbortSignal, isDryRun = false): Promise<void> {
     const keeper = this.keepers.get(name)
@@ -367,6 +388,7 @@ export class Standbys {
         (pool.live.includes(epoch) &&
           (await isWrittenSinceCopy(this.#host, project, livePlaceOf(pool.files, epoch), signal)))
       if (!isUnique) return pool.delete(signal)
+      this.#spared.set(name, { project, path: pool.files.path })
       this.#host.log.warn(
         { pool: name, path: pool.files.path },
         'a pool that is no longer used stays, because it has unsent writes',

@@ -136,3 +136,24 @@ t.test('a holder that was set back buries nothing, and the printed command goes 
     t.strictSame([ledger.running(), await ledger.takeLost()], [['n3 db 1'], []], safety('no row is lost'))
   })
 })
+
+t.test('an old holder that returns after --no-standby reports its unsent writes', async (t) => {
+  await withArmedLedger(async (ledger) => {
+    const [n1, n2, n3] = ledger.servers
+    const row = await ledger.addRow()
+    n2.host.sync()
+    n2.host.powerOff()
+    await ledger.runsOn(n3)
+    t.strictSame(await ledger.takeLost(), [row])
+    const { out } = await ledger.tryDeploy(ledgerFile(1), '--no-standby')
+    t.match(out, /n2 may have writes that it had not sent, so its pool stays/)
+
+    n2.host.boot()
+    await ledger.finding('project-unsent-writes')
+    const [, folder] = /as root in "(\S+)"/.exec((await n1.run('status')).out) ?? []
+    t.equal(fileIn(n2.host.files.find(`${folder}/live-1`, 'stat'), row)?.content.toString(), row.path)
+    const [, id] = /^(\w+) +n2 +unsent/m.exec(await n1.must('projects data shop')) ?? []
+    await n1.must(`projects data shop --delete ${id} --yes`)
+    t.match(await n1.must('status'), 'all well')
+  })
+})
