@@ -48,7 +48,7 @@ export const BACKUPS = {
     async run(play, project, which, how) {
       const backup = which === 'first' ? project.backups[0] : await newestBackup(play, project)
       if (backup === undefined) return false
-      const on = which === 'elsewhere' ? await otherHost(play, project, '1') : undefined
+      const on = which === 'elsewhere' ? await hostWithoutData(play, project) : undefined
       const flags = which === 'first' ? `--backup ${backup.id}` : on === undefined ? '' : `--on ${on}`
       return failingIf(play, project, how, () => restore(play, project, backup, flags))
     },
@@ -79,6 +79,13 @@ export const BACKUPS = {
     },
   },
 } satisfies Record<string, ProjectOperation>
+
+/** The product names no host of a removed project, so its stores tell where it was. */
+async function hostWithoutData(play: Play, project: Project): Promise<string | undefined> {
+  if (project.deployed !== null) return otherHost(play, project, '1')
+  const former = project.file.mounts.map(({ store }) => play.model.store(store).host)
+  return play.cluster.names.find((name) => !former.includes(name))
+}
 
 /** Returns what the stores must hold after the restore of a snapshot. Its index on the disk tells which of them it has. */
 function contentsAfter(

@@ -17,6 +17,7 @@ import type { Host } from '../../../contract/host.ts'
 export type RefusalQuestion = { readonly project: string } & (
   | { readonly kind: 'users'; readonly places: readonly DataPlace[]; readonly intent: Intent }
   | { readonly kind: 'removal' }
+  | { readonly kind: 'pool'; readonly pool: string }
   | ({ readonly kind: 'start' } & StartQuestion)
   | { readonly kind: 'target'; readonly address: string }
   | {

@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import { deleteReplaced } from '../../../../providers/projects/data/account/deletion.ts'
 import {
   awaitProofs,
@@ -7,7 +8,12 @@ import {
 import { inventoryOf } from '../../../../providers/projects/data/account/inventory.ts'
 import { mountRefusal, targetRefusal } from '../../../../providers/projects/data/account/repositories.ts'
 import { withSizes } from '../../../../providers/projects/data/account/sizes.ts'
-import { refusalFor, removalRefusal, usersOfData } from '../../../../providers/projects/data/account/users.ts'
+import {
+  refusalFor,
+  removalRefusal,
+  usersOf,
+  usersOfData,
+} from '../../../../providers/projects/data/account/users.ts'
 import type { DataHost } from '../../../../providers/projects/data/data-host.ts'
 import { examineFolder } from '../../../../providers/projects/data/identity/examining.ts'
 import { poolsOf } from '../../../../providers/projects/data/standby/found-pools.ts'
@@ -48,6 +54,15 @@ export async function answerAccount(
       )
     case 'removal':
       return removalRefusal(data, question.project, signal)
+    case 'pool': {
+      const found = await poolsOf(pools().host, question.project, signal)
+      const pool = found.find(({ name }) => name === question.pool)
+      if (pool === undefined) return null
+      // Those who only read a snapshot are not disturbed.
+      const live = await pool.alone(signal, () => ['live', ...pool.live.map((epoch) => `live-${epoch}`)])
+      const places = live.map((name) => ({ path: posix.join(pool.files.path, name) }))
+      return refusalFor(await usersOf(data, question.project, places, signal), 'take-away', data.node)
+    }
     case 'target':
       return targetRefusal(data, question.project, question.address, signal)
     case 'mounts':

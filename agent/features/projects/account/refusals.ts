@@ -1,5 +1,6 @@
 /* Asks the hosts before a change who else uses the data, so that the refusal comes with the plan. The hosts check again when they act. */
 
+import type { AccountEntry } from '../../../../providers/projects/data/account/account.ts'
 import { isOnlyRead } from '../../../../providers/projects/data/account/uses.ts'
 import { usualPlace } from '../../../../providers/projects/data/places.ts'
 import { areOverlapping, splitKey } from '../../../../providers/projects/model/data-keys.ts'
@@ -50,6 +51,29 @@ export async function requireUnusedFor(
   ])
   const refusal = refusals.find((each) => typeof each === 'string')
   if (refusal !== undefined) throw new ProjectError('PRJ_REFUSED', refusal)
+}
+
+/**
+ * Refuses the restore of a removed project if somebody else uses the data that it leaves behind, in a pool or on another host. That user
+ * would go on with the old data, while the project runs on its own copy.
+ * @param former the places with the last data of the project
+ * @param keys those that the restore writes
+ * @throws ProjectError `PRJ_REFUSED`
+ */
+export async function requireFormerUnused(
+  context: Context,
+  { name: project, move }: Project,
+  { former, keys }: { readonly former: readonly AccountEntry[]; readonly keys: readonly string[] },
+  signal: AbortSignal,
+): Promise<void> {
+  const answers = former.flatMap(({ node, key, place, usedBy }) => {
+    if (usedBy.length === 0 || !move?.backup?.replaces?.nodes.includes(node)) return []
+    if ('pool' in place) return askAll(context, [node], { kind: 'pool', project, pool: place.pool }, signal)
+    if (node === move.to || !keys.some((each) => areOverlapping(each, key))) return []
+    return askAll(context, [node], { kind: 'users', project, places: [place], intent: 'take-away' }, signal)
+  })
+  const [refusal] = (await Promise.all(answers)).flat()
+  if (refusal !== undefined) throw new ProjectError('PRJ_REFUSED', refusal.message)
 }
 
 /** Refuses to remove a project if another one would lose sight of data in its pools. @throws ProjectError `PRJ_REFUSED` */

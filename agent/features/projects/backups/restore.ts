@@ -26,7 +26,7 @@ import { isolated } from '../../../../providers/projects/spec/isolation.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
 import { capitalized } from '../../../../runtime/words.ts'
 import { LEVEL } from '../../../cluster/levels/table.ts'
-import { requireUnusedFor } from '../account/refusals.ts'
+import { requireFormerUnused, requireUnusedFor } from '../account/refusals.ts'
 import { inquireAddress } from '../addresses/plan.ts'
 import { refuseIf } from '../api/requests.ts'
 import { allowWayBack } from '../api/way-back.ts'
@@ -245,10 +245,12 @@ export async function restoreBackup(
     const items =
       sources.find((each) => each.name === record.name && !each.isOfOtherGroup)?.manifest.items ?? []
     const keys = items.flatMap(({ key, isExcluded }) => (isExcluded ? [] : key))
-    const others = (formerData.get(record.name) ?? []).flatMap(({ node, place }) =>
+    const former = formerData.get(record.name) ?? []
+    const others = former.flatMap(({ node, place }) =>
       node === record.move?.to && !('pool' in place) ? place : [],
     )
     if (keys.length > 0) await requireUnusedFor(context, record, signal, { keys, others })
+    await requireFormerUnused(context, record, { former, keys }, signal)
   }
   if (!order.dryRun) await allowWayBack(context, [project, ...groups], call)
   return commit(context, newName, decide, call)
