@@ -100,6 +100,10 @@ async function deploy(site: ProjectSite): Promise<void> {
     within: DEPLOY_MS,
     why: 'n3 runs all services',
   })
+  // The plan of an edit is outdated if n3 records its data before the confirmation.
+  await eventually('the copy on n3 is ready', async () =>
+    assert.match(await type(site, 'projects'), / 3\/3 /),
+  )
 }
 
 async function check({ lab }: ProjectSite): Promise<void> {

@@ -354,13 +354,8 @@ function digestOf(
   const actions = services.map(({ name, action }) => [name, action])
   const references = images.map(({ name, reference }) => `${name} ${reference}`).sort()
   // With a hash of decrypted files, the reader of a plan could test guesses of a password.
-  const agreed = [
-    { ...request.bundle, files: sentFiles },
-    rest,
-    actions,
-    references,
-    next.homes,
-    standbyTermsOf(next),
-  ]
-  return hash('sha256', JSON.stringify(agreed), 'base64url')
+  const bundle = { ...request.bundle, files: sentFiles }
+  // A deploy that changes nothing has no effects to agree to, and a host may record its data at any moment.
+  const effects = facts.changesNothing ? [] : [rest, actions, references, next.homes, standbyTermsOf(next)]
+  return hash('sha256', JSON.stringify([bundle, ...effects]), 'base64url')
 }

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import t from 'tap'
+import { until } from '../../../until.ts'
 import { said, shows } from '../../operator.ts'
 import { dockerOf } from '../../programs/docker/docker.ts'
 import { app } from '../../project.ts'
@@ -112,5 +113,21 @@ t.test('`--on all` adopts a host with another password only when told, and with 
       [shop.running(), await shop.load(shop.instance('db', n2), '/own/owner')],
       [['n1 db 1', 'n2 db 1'], 'n2'],
     )
+  })
+})
+
+t.test('a plan that changes nothing stays valid while a further host starts its copy', async (t) => {
+  await withShop(2, async (shop, [n1]) => {
+    const db = app(1, { volumes: ['data:/data'], environment: { START_MS: 20_000 } })
+    await n1.must('cordon n2')
+    await shop.deploy({ services: { db }, volumes: { data: {} } }, '--on all')
+    await n1.must('uncordon n2')
+    await until(() => shop.running().includes('n2 db 1'))
+    const plan = async () => JSON.parse(await n1.must(`deploy ${shop.folder} --dry-run --json`)).plan
+    const early = await plan()
+    await shop.until(({ summary }) => summary.ready === 2)
+    const late = await plan()
+    t.same([early.changesNothing, late.changesNothing], [true, true])
+    t.same(early.confirmation, late.confirmation)
   })
 })
