@@ -1,7 +1,7 @@
 /* Follows paths through links and mounts, and reads what the file system knows about their folders. Nothing here writes. */
 
 import { lstat, opendir, readdir, readFile, readlink } from 'node:fs/promises'
-import { basename, join, relative } from 'node:path'
+import { basename, join, relative, resolve } from 'node:path'
 import { isObject, parseJson } from '../../../runtime/json.ts'
 import { mountRows } from '../../../runtime/mount-table.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
@@ -52,7 +52,8 @@ function mountsBelow(root: string): readonly Mount[] {
     const [, , device, within = '', at = ''] = row
     if (!isWithin(at, root || '/')) return []
     const mayHang = MAY_HANG.test(row[row.indexOf('-') + 1] ?? '')
-    return { point: at.slice(root.length) || '/', location: join(`/${device}`, within), mayHang }
+    // With a slash at its end, the location of a whole file system would not contain those of its folders.
+    return { point: at.slice(root.length) || '/', location: resolve(`/${device}/${within}`), mayHang }
   })
 }
 
