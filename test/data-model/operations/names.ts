@@ -116,11 +116,13 @@ async function isBlocked(host: Host, project: Project, mount: Mount): Promise<bo
 
 /** Replaces a blocker by an empty volume or folder, and returns its path. */
 async function unblock(play: Play, host: Host, name: Name): Promise<string> {
-  const command =
+  const [removal, creation] =
     'path' in name
-      ? `rm ${name.path}; mkdir ${name.path}`
-      : `docker volume rm ${name.volume}; docker volume create ${name.volume}`
-  const { isDone, text } = await play.shell(host, command)
+      ? [`rm ${name.path}`, `mkdir ${name.path}`]
+      : [`docker volume rm ${name.volume}`, `docker volume create ${name.volume}`]
+  // A release frees the names under which the host has never had data (data.md, "The names follow the data").
+  const hasBlocker = (await pathsOf(host, name)).some((each) => each.startsWith('/nonexistent/'))
+  const { isDone, text } = await play.shell(host, hasBlocker ? `${removal}; ${creation}` : creation)
   if (!isDone) throw new Error(text)
   return (await pathsOf(host, name))[0]
 }
