@@ -325,10 +325,16 @@ async function rejoin(play: Play, project: Project): Promise<boolean> {
   return true
 }
 
-/** Has the services run a script at each start on these hosts. */
+/** Has the services run a script at each start on these hosts, except on one whose disk has no room for it. */
 export function hook(play: Play, project: Project, hosts: readonly string[], script: string): Disposable {
   const files = hosts.map((name) => onHost(play.cluster.host(name), hookFile(project)))
-  for (const file of files) writeFileSync(file, `${script}\n`)
+  for (const file of files) {
+    try {
+      writeFileSync(file, `${script}\n`)
+    } catch (error) {
+      if (!play.cluster.hasFullDisk || (error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error
+    }
+  }
   return {
     [Symbol.dispose]() {
       for (const file of files) rmSync(file, { force: true })
