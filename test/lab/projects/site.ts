@@ -100,15 +100,19 @@ export class ProjectSite {
     await this.voters()
   }
 
-  /** Mends the hosts, and removes all projects with their data. */
-  async clear(): Promise<void> {
+  /** Mends the hosts, and removes all projects with their data. Releases without a trash can do this too. */
+  async removeProjects(): Promise<void> {
     this.lab.visitor.rest(true)
     await this.mend()
     await eventually('no project is left', async () => {
       const { projects } = await api<{ projects: { name: string }[] }>(this.lab.hosts[0], 'projects')
       for (const { name } of projects) await this.command(`projects remove ${name} --volumes --yes`)
     })
-    // Each pool in the trash would take a gigabyte from the next scenes.
+  }
+
+  /** Also empties the trash, in which each pool would take a gigabyte from the next scenes. */
+  async clear(): Promise<void> {
+    await this.removeProjects()
     await this.command('projects data --delete trash --yes')
   }
 

@@ -48,7 +48,7 @@ export const MEMORY: Scene<ProjectSite> = {
   what: 'an idle host needs at most a tenth more private memory than with the earlier release',
   async play(site) {
     const earlier = await figuresOf(site)
-    await site.clear()
+    await site.removeProjects()
     for (const host of site.lab.hosts) await upgrade(site, host)
     await figuresOf(site, earlier)
   },
