@@ -3,7 +3,7 @@ import t from 'tap'
 import { ROWS } from '../lab/rows/all.ts'
 import { chooseShare } from './choice.ts'
 import { allEntries } from './list.ts'
-import { divide } from './shares.ts'
+import { divide, JOBS } from './shares.ts'
 import { resultOf, stepsOf } from './steps.ts'
 
 const entry = (name, kind = 'lab', tier = null) => ({ name, kind, args: [name], tier })
@@ -27,6 +27,11 @@ t.test('each test of the repository is in the core or in one share', async (t) =
     ROWS.filter(({ name }) => words.filter((word) => word === name).length !== 1),
     [],
     'each row is played once',
+  )
+  t.same(
+    ['busy', 'starved'].map((row) => JOBS[entries.find(({ args }) => args.includes(row)).kind]),
+    [1, 1],
+    'no lab plays beside busy loops',
   )
   t.same(
     Object.keys(times).filter((name) => !names.includes(name)),

@@ -19,8 +19,9 @@ export type Tier = (typeof TIERS)[number]
 export interface Entry {
   /** A file, or `lab ` and what the lab plays. */
   readonly name: string
-  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lab'
-  /** Its arguments for the command of its kind. Those of the kind `lab` begin with the script of `npm run`. */
+  /** `starving` is a lab that fills the machine with busy loops. */
+  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lab' | 'starving'
+  /** Its arguments for the command of its kind. Those of a lab begin with the script of `npm run`. */
   readonly args: readonly string[]
   /** Null for one that belongs into a share. */
   readonly tier: Tier | null
@@ -40,6 +41,8 @@ const CONTRACTS = [
 ]
 /** The rows that keepalived and Consul play too. */
 const BESIDE_PEERS = ['loss', 'route', 'cable-holder']
+/** The busy loops of these rows would also starve the agents of a lab beside them. */
+const STARVING = ['busy', 'starved']
 /** One round says little about a time, and the machines of CI differ. */
 const ONE_ROUND = ['--rounds', '1', '--minutes', '5', '--small', '--no-times']
 /** The seeds are fixed, so that a failure belongs to the commit. */
@@ -95,7 +98,7 @@ function lab(played: readonly { name: string }[], ...flags: readonly string[]): 
   const args = [...played.map(({ name }) => name), ...flags]
   return {
     name: `lab ${args.join(' ')}`,
-    kind: 'lab',
+    kind: played.some(({ name }) => STARVING.includes(name)) ? 'starving' : 'lab',
     args: ['lab', '--', ...ONE_ROUND, ...args],
     tier: null,
   }
