@@ -1,6 +1,7 @@
 import { connect } from 'node:net'
 import { httpRequest } from '../../../runtime/http-request.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
+import { outputOf } from '../../../runtime/program.ts'
 import { readOrEmpty } from '../../../runtime/read.ts'
 
 const INSTALL_GUIDE = 'https://docs.docker.com/engine/install/'
@@ -16,13 +17,15 @@ export interface PackageSources {
 }
 
 /** Says how to install an engine together with Compose 2 on this host, as the end of a sentence that begins with "Install it". */
-export function howToInstallDocker(sources = ownSources()): string {
+export function howToInstallDocker(
+  sources: Pick<PackageSources, 'release'> = { release: ownRelease() },
+): string {
   const compose = composePackage(sources)
   return compose === null ? `with Compose from ${INSTALL_GUIDE}` : `with "apt install docker.io ${compose}"`
 }
 
 /** Says in a sentence without a full stop how to install Compose 2 for all users of this host. */
-export function howToInstallCompose(sources = ownSources()): string {
+export function howToInstallCompose(sources: PackageSources): string {
   const compose = sources.hasDockerCe ? 'docker-compose-plugin' : composePackage(sources)
   return compose === null
     ? `Add Docker's repository (${INSTALL_GUIDE}) and install its package docker-compose-plugin`
@@ -30,7 +33,7 @@ export function howToInstallCompose(sources = ownSources()): string {
 }
 
 /** The distribution's own package of Compose 2; null if it has none, or is not known. */
-function composePackage({ release }: PackageSources): string | null {
+function composePackage({ release }: Pick<PackageSources, 'release'>): string | null {
   const field = (name: string): string =>
     new RegExp(`^${name}=["']?([^"'\\n]*)`, 'm').exec(release)?.[1] ?? ''
   if (`${field('ID')} ${field('ID_LIKE')}`.split(' ').includes('ubuntu')) return 'docker-compose-v2'
@@ -39,11 +42,14 @@ function composePackage({ release }: PackageSources): string | null {
   return Number(field('VERSION_ID') || DEBIAN_WITH_COMPOSE) >= DEBIAN_WITH_COMPOSE ? 'docker-compose' : null
 }
 
-function ownSources(): PackageSources {
-  return {
-    release: readOrEmpty('/etc/os-release'),
-    hasDockerCe: readOrEmpty('/var/lib/dpkg/info/docker-ce.list').includes('/dockerd'),
-  }
+function ownRelease(): string {
+  return readOrEmpty('/etc/os-release')
+}
+
+/** Returns the sources of this host. One without dpkg has no docker-ce. */
+export async function ownPackageSources(): Promise<PackageSources> {
+  const files = await outputOf('dpkg-query', '--listfiles', 'docker-ce')
+  return { release: ownRelease(), hasDockerCe: files.includes('/dockerd') }
 }
 
 /** Whether the engine at this socket is Docker's snap, which keeps its files below /var/snap. False if it does not answer. */

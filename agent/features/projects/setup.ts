@@ -1,4 +1,9 @@
-import { howToInstallCompose, howToInstallDocker, isSnap } from '../../cli/setup/docker-packages.ts'
+import {
+  howToInstallCompose,
+  howToInstallDocker,
+  isSnap,
+  ownPackageSources,
+} from '../../cli/setup/docker-packages.ts'
 import { runProgram } from '../../cli/setup/program.ts'
 import { JoinError, refusal } from '../../cluster/joining/errors.ts'
 import { requireUnit, type Unit } from '../../cluster/joining/host/unit.ts'
@@ -73,7 +78,7 @@ async function whyNoCompose(unit: Unit): Promise<string | null> {
     }
   }
   if (await isSnap(USUAL_SOCKET)) return aboutSnap()
-  return `projects need Docker Compose 2 or newer, and the user ${user} ${found}. ${howToInstallCompose()}`
+  return `projects need Docker Compose 2 or newer, and the user ${user} ${found}. ${howToInstallCompose(await ownPackageSources())}`
 }
 
 function aboutSnap(): string {
