@@ -136,8 +136,13 @@ function withPlacementAtHomes(project: Project, placement: Placement, cluster: C
   }
   if (isDeepStrictEqual(on, project.placement.on) && named === null) return next
   if (homes.every(isAllowed)) return next
+  // Only a project that has run can be moved.
+  const first =
+    project.current === null
+      ? advice`first deploy it with ${setTo('on', { kind: 'nodes', nodes: homes.slice(0, 1) })}, and then `
+      : ''
   throw refused(
-    advice`${where}, which ${setting('on')} leaves out; take them along with ${command`projects move ${project.name} NODE`}`,
+    advice`${where}, which ${setting('on')} leaves out; ${first}take them along with ${command`projects move ${project.name} NODE`}`,
   )
 }
 

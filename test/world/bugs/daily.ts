@@ -29,6 +29,15 @@ export const BUGS: readonly Bug[] = [
     ['folders', 'edits of configuration', /a service stops before its files are compared/],
   ),
   bug(
+    'a folder with a database counts as a mere checkout',
+    [
+      'agent/features/projects/data/checkout.ts',
+      'offered.isConfiguration === true && offered.skipped.length === 0',
+      'true',
+    ],
+    ['folders', 'after a removal, a checkout continues with the data on another', /may be the newer one/],
+  ),
+  bug(
     'a snapshot brings back the record from before a move',
     ['agent/cluster/snapshot/kept-projects.ts', 'applies: hasMovedSince', 'applies: () => false'],
     ['folders', 'neither a dead host', /a restore leaves a moved project alone/],

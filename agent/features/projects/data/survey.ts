@@ -10,6 +10,7 @@ import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
 import type { DeployInquiry } from '../planning/inquiry.ts'
 import type { DeployStep, InquiryContext } from '../planning/step.ts'
 import { allowNewFolders } from './adoption.ts'
+import { withoutCheckout } from './checkout.ts'
 
 /* The data of a project during a deploy. This step asks the hosts what they have, and `by-host.ts` says what becomes of it. */
 
@@ -30,14 +31,14 @@ export const FIND_DATA: DeployStep = {
 
 /** Asks the hosts which volumes and folders they have of a project. Returns null if its record already says so, or there are none to find. */
 export async function surveyData(
-  { name, analysis: { shape }, request: { folder }, placement }: DeployInquiry,
+  { name, analysis: { shape }, request, placement }: DeployInquiry,
   context: InquiryContext,
 ): Promise<DataSurvey | null> {
   if (shape.services.length === 0 || !mayFindData(context.store.projects.values.get(name), shape)) return null
   const on = placement.on ?? context.store.projects.values.get(name)?.placement.on
   const survey = await context.survey(name, shape, {
     signal: context.signal,
-    ...(folder !== undefined && { folder }),
+    ...(request.folder !== undefined && { folder: request.folder }),
     ...(on?.kind === 'all' && { isFolderOnAll: true }),
   })
   // Project hosts that were not asked count as not answering. Gossip omits a host from them while its Docker is down, or after `forget`.
@@ -51,7 +52,7 @@ export async function surveyData(
     return (shape.byHost?.data ?? []).map(({ key }) => [keyOn(key, shape, values), key])
   })
   return {
-    ...survey,
+    ...withoutCheckout(survey, request, on, context.node),
     ...(keys.length > 0 && { writtenKeys: Object.fromEntries(keys) }),
     silent: [...new Set([...survey.silent, ...unasked])].sort(),
   }

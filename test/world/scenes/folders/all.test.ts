@@ -4,4 +4,5 @@
 import './moved.ts'
 import './old-data.ts'
 import './edits.ts'
+import './checkouts.ts'
 import './moves.ts'

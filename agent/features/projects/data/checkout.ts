@@ -1,0 +1,53 @@
+/* Tells the folders of a mere checkout from the data that a first deploy finds on the deploying host. */
+
+import { posix } from 'node:path'
+import type { DataSurvey } from '../../../../providers/projects/data/survey/survey.ts'
+import { areOverlapping, splitKey } from '../../../../providers/projects/model/data-keys.ts'
+import type { DataPlace, Home, Placement } from '../../../../providers/projects/model/project.ts'
+import { without } from '../../../../providers/projects/model/record.ts'
+import type { DeployInquiry } from '../planning/inquiry.ts'
+
+/**
+ * Returns the survey without the folders beside the Compose file on `node` that are empty or hold only configuration, and are not the project's live ones.
+ * They are left out only if the project is to run with other data, or on other hosts. The deploy then applies their files as edits.
+ */
+export function withoutCheckout(
+  survey: DataSurvey,
+  request: DeployInquiry['request'],
+  on: Placement['on'] | undefined,
+  node: string,
+): DataSurvey {
+  const { folder } = request
+  if (folder === undefined || on?.kind === 'all') return survey
+  const { pool, homes, refilled, withNewFolders = [] } = survey
+  const placesOn = (hosts: readonly Home[] = []) => hosts.find((home) => home.node === node)?.places ?? {}
+  const runsElsewhere = on?.kind === 'nodes' ? !on.nodes.includes(node) : homes.length > 1
+  // On the pool's own host, a folder that the pool lacks is copied into the pool, so it stays in the survey.
+  const isSuperseded = (key: string): boolean =>
+    pool?.node === node
+      ? Object.keys(pool.places).some((each) => areOverlapping(each, key))
+      : pool !== undefined || runsElsewhere
+  const keys = Object.entries(placesOn(withNewFolders.includes(node) ? homes : refilled))
+    .filter(([key, place]) => isBeside(folder, key, place))
+    .flatMap(([key]) => (isSuperseded(key) && holdsNoData(request, key) ? key : []))
+  const withoutThem = (hosts: readonly Home[]): Home[] =>
+    hosts.flatMap((home) => {
+      const places = home.node === node ? without(home.places, ...keys) : home.places
+      return Object.keys(places).length > 0 ? { ...home, places } : []
+    })
+  return { ...survey, homes: withoutThem(homes), ...(refilled && { refilled: withoutThem(refilled) }) }
+}
+
+/** Tells whether the data that were found for a mount lie in this deploy's folder, and not in another copy of that folder. */
+function isBeside(folder: string, key: string, place: DataPlace): boolean {
+  const { kind, rest } = splitKey(key)
+  return kind === 'folder' && 'path' in place && place.path === posix.resolve(folder, rest)
+}
+
+/** Tells whether a folder beside the Compose file is empty, or holds only configuration files that the deploy has sent along. */
+function holdsNoData({ filledFolders, writableFolders }: DeployInquiry['request'], key: string): boolean {
+  if (filledFolders === undefined) return false
+  const offered = writableFolders?.find((each) => each.key === key)
+  if (offered === undefined) return !filledFolders.some((each) => each.key === key)
+  return offered.isConfiguration === true && offered.skipped.length === 0
+}
