@@ -10,6 +10,7 @@ import {
 } from '../../schedules/queue.ts'
 import { generationOf, parseGeneration } from '../model/generation.ts'
 import { dataHolderOf } from '../model/pooled.ts'
+import type { Project } from '../model/project.ts'
 import { type Cluster, isLost } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { needsRepair } from './damage.ts'
@@ -49,8 +50,8 @@ export function standingOf(
   const unreadable =
     peer !== null && isLost(cluster, peer) ? whyDown(cluster, peer) : failedCheckOf(task, records)?.text
   if (unreadable) return { state: 'unreadable', reason: unreadable }
-  if (isOfFormerProject(lastOk, task, cluster))
-    return { state: 'not-verified', reason: 'it is from before the project was removed and deployed anew' }
+  const doubt = formerProjectDoubt(lastOk, task, cluster)
+  if (doubt !== null) return { state: 'not-verified', reason: doubt }
   const standings = tasks.flatMap(
     (each) => (each.covers?.includes(task.key) && verifiedBy(each, queue)) || [],
   )
@@ -60,22 +61,45 @@ export function standingOf(
 }
 
 /**
- * Tells whether a backup is older than the first deploy of the present project, whose data need not be those in the backup. The policy and
- * its results outlast a removal. No new backup is due for that, since a restore would then prefer it to the last one of the former data.
+ * Says why a backup may be from before the first deploy of the present project, whose data need not be those in the backup; otherwise null. The policy
+ * and its results outlast a removal. No new backup is due for that, since a restore would then prefer it to the last one of the former data.
  */
-function isOfFormerProject({ endedMs, facts }: TaskResult, task: BackupTask, { projects }: Cluster): boolean {
-  const record = projects.find(({ name }) => name === task.record)
-  const [first] = record?.versions ?? []
-  if (record === undefined || first?.number !== 1 || Date.parse(first.at) <= endedMs) return false
+function formerProjectDoubt(result: TaskResult, task: BackupTask, cluster: Cluster): string | null {
+  const record = cluster.projects.find(({ name }) => name === task.record)
+  if (record === undefined || !predatesVersions(result, record)) return null
   if (
     record.homes.some((each) => each.restoredBy) ||
     record.standby?.epochs.some((each) => each.restoredFrom)
   )
-    return false
+    return null
   // The times may come from a wrong clock, so a backup of the same write history is not doubted.
   const present = generationOf(record, task.copy || dataHolderOf(record))
-  const branches = present === null ? [] : [present, ...present.earlier].map(({ branch }) => branch)
-  return present !== null && !branches.includes(parseGeneration(facts?.generation)?.branch ?? '')
+  const saved = parseGeneration(result.facts?.generation)
+  if (present === null || [present, ...present.earlier].some(({ branch }) => branch === saved?.branch))
+    return null
+  if (record.versions[0]?.number === 1) return 'it is from before the project was removed and deployed anew'
+  // The record has dropped its first version, so only the write history is left as a sign.
+  return saved && 'it is older than all kept versions, and may be of a former project of this name'
+}
+
+/** Tells whether the last verification has passed for the backup of a former project of the same name, and so says nothing about the present one. */
+export function hasVerifiedFormerProject(
+  task: BackupTask,
+  { tasks, queue }: BackupRecords,
+  cluster: Cluster,
+): boolean {
+  const { last } = taskStateOf(queue, task.key)
+  if (!last?.isOk) return false
+  return tasks.some((each) => {
+    const { lastOk } = taskStateOf(queue, each.key)
+    const record = cluster.projects.find(({ name }) => name === each.record)
+    if (!task.covers?.includes(each.key) || lastOk === null || record === undefined) return false
+    return predatesVersions(last, record) && formerProjectDoubt(lastOk, each, cluster) !== null
+  })
+}
+
+function predatesVersions({ endedMs }: TaskResult, { versions: [first] }: Project): boolean {
+  return first !== undefined && endedMs < Date.parse(first.at)
 }
 
 /** Returns why the last backup of a task cannot be read, once that is certain or has lasted; otherwise null. */

@@ -1,4 +1,4 @@
-import { standingOf } from '../../../../providers/projects/backups/standing.ts'
+import { hasVerifiedFormerProject, standingOf } from '../../../../providers/projects/backups/standing.ts'
 import { savedGroupsOf } from '../../../../providers/projects/backups/tasks.ts'
 import {
   type BackupPolicy,
@@ -49,13 +49,14 @@ export function backupStatusOf(
     const isNew = state.last === null || hasNewInput(task, state.last)
     const isRequested = state.isRequested || (isNew && nextMs !== null)
     const [standing, warning] = [standingOf(task, records, cluster), state.lastOk?.facts?.warning]
+    const isOutdated = hasVerifiedFormerProject(task, records, cluster)
     return {
       ...{ key, kind, copy, obstacle, address: target.address },
       ...(group && { group }),
       state: running?.tasks.includes(key) ? 'running' : isRequested ? 'requested' : 'idle',
       next: nextMs === null ? null : time(nextMs),
-      last: resultOf(state.last),
-      lastOk: resultOf(state.lastOk),
+      last: isOutdated ? null : resultOf(state.last),
+      lastOk: isOutdated ? null : resultOf(state.lastOk),
       ...(standing && { standing }),
       ...(warning && { warning }),
     }

@@ -5,7 +5,7 @@ import type { BackupStatus } from '../../../../agent/features/projects/contract/
 import { safety } from '../../../safety.ts'
 import { said } from '../../operator.ts'
 import { app } from '../../project.ts'
-import { DISK, Ledger, plugDisk, withLedger } from './ledger.ts'
+import { DISK, Ledger, ledgerFile, plugDisk, withLedger } from './ledger.ts'
 import { PASSWORD } from './stored.ts'
 
 const FILE = { services: { db: app(1, { volumes: ['db:/volume'] }) }, volumes: { db: {} } }
@@ -98,14 +98,21 @@ t.test(
   async (t) => {
     await withLedger(2, async (ledger, [n1, n2]) => {
       await ledger.open(n2)
-      await ledger.protect('n1')
+      await ledger.protect('n1', '--every never')
       await n1.must('projects remove ledger --volumes --yes')
       await ledger.open(n2)
+      t.notMatch(
+        await n1.must('projects ledger'),
+        /verification.*succeeded/,
+        'the old verification is no success',
+      )
       t.match(
         await n1.must('projects ledger'),
         /backup: not verified \(saved .*\): it is from before the project was removed and deployed anew/,
         safety('the old backup is not called a success'),
       )
+      for (let mark = 2; mark <= 11; mark++) await ledger.deploy(ledgerFile({ environment: { MARK: mark } }))
+      t.match(await n1.must('projects ledger'), /backup: not verified .*may be of a former project/)
       t.equal((await ledger.backups()).length, 1, 'no backup of the new data displaces it early')
       await ledger.must('backup')
       t.match(await n1.must('projects ledger'), /backup: succeeded/)
