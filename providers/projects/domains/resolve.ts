@@ -69,7 +69,7 @@ function targetOf(
     where: '',
     message,
     // A whole line `domains: [...]` would drop the project's other domains.
-    remedy: advice`name a service and the port in its container: ${either(setting('domains', example), `\`${example}\` in \`domains:\``)}`,
+    remedy: advice`name a service and the port in its container: ${setting('domains', example)}`,
   })
   if (among.length === 0) {
     const names = abridged(

@@ -59,12 +59,13 @@ export function setting(field: Named, example?: string, service?: string): Advic
   const { key, flag = key, many }: Setting = entries()[field]
   const [option = '', takesValue] = flag.split(' ')
   if (example === undefined) return either(option, `\`${key}:${takesValue ? '' : ' true'}\``)
-  const value = many === 'list' ? `[${example}]` : example
+  // A whole line for a list would replace the items that the file has already.
+  if (many === 'list') return either(`${option} ${example}`, `\`${example}\` in the list \`${key}:\``)
   if (many === 'by-service')
     return either(`${option} ${service}=${example}`, `\`${key}: { ${service}: ${example} }\``)
   return either(
     `${option} ${service ? `${service}=` : ''}${example}`,
-    `\`${key}: ${value}\`${under(service)}`,
+    `\`${key}: ${example}\`${under(service)}`,
   )
 }
 

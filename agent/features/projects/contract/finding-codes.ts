@@ -91,7 +91,7 @@ const CODES = {
     meaning:
       'An earlier version of a project runs, and has no route. Its port stays closed, because it would bypass the login of a later version.',
     remedy: () =>
-      advice`Run ${either('`sudo constellation deploy FOLDER --domain NAME --unpublish`', 'a deploy with `domains: [NAME]` and `unpublish: true`')} to serve it behind that login again, or ${either('`sudo constellation deploy FOLDER --no-unpublish`', advice`one with ${setTo('unpublish', false)}`, setTo('unpublish', false).fixes)} to open the port.`,
+      advice`Run ${either('`sudo constellation deploy FOLDER --domain NAME --unpublish`', advice`a deploy with ${setting('domains', 'NAME')} and ${setting('unpublish')}`)} to serve it behind that login again, or ${either('`sudo constellation deploy FOLDER --no-unpublish`', advice`one with ${setTo('unpublish', false)}`, setTo('unpublish', false).fixes)} to open the port.`,
   },
   'project-port-behind': {
     check: 'projects',

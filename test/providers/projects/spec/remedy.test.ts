@@ -62,7 +62,7 @@ t.test('a setting of one service, and one without a value', async (t) => {
       '`standby: true` under x-constellation.services.db',
     ],
     [setting('on'), '--on', '`on:`'],
-    [setting('domains', 'NAME'), '--domain NAME', '`domains: [NAME]`'],
+    [setting('domains', 'NAME'), '--domain NAME', '`NAME` in the list `domains:`'],
     [setting('load', 'COMMAND', 'db'), '--load db=COMMAND', '`load: { db: COMMAND }`'],
   ])
     t.strictSame([textFor(null, made), textFor(FILE, made)], [flag, line])

@@ -239,7 +239,9 @@ t.test('the advice for one domain is no line that would drop the others', async 
   const { plan } = await splitSite(t)
   const files = 'services:\n  web: { image: nginx, expose: [80, 8080] }\n'
   t.match((await plan(withKey(files, 'domains: ["a.example.com=web:80", b.example.com]'))).refusals, [
-    { remedy: 'name a service and the port in its container: `b.example.com=web:PORT` in `domains:`' },
+    {
+      remedy: 'name a service and the port in its container: `b.example.com=web:PORT` in the list `domains:`',
+    },
   ])
 })
 
