@@ -161,9 +161,13 @@ export function isCanaryStalled({ step, canary }: Rollout, nowMs: number): boole
   return step === 'waiting' && nowMs - (canary?.heldSinceMs ?? nowMs) >= CANARY_STALLED_MS
 }
 
-/** Records the data on the host `from` as stale, because its replica has moved to `to` and uses data that a user has accepted there. */
-export function noteCopyReplaced(project: Project, from: string, to: string): Project {
-  const at = project.homes.find(({ node }) => node === to)?.acceptedAt
+/** Records the data on the host `from` as stale, because its replica has moved to `to` and uses data that a user has accepted there at the time `at`. */
+export function noteCopyReplaced(
+  project: Project,
+  from: string,
+  to: string,
+  at = project.homes.find(({ node }) => node === to)?.acceptedAt,
+): Project {
   if (from === to || at === undefined) return project
   const others = (project.replacedCopies ?? []).filter(({ node }) => node !== from && node !== to)
   return { ...project, replacedCopies: [...others, { node: from, to, at }] }

@@ -1,8 +1,9 @@
 import t from 'tap'
+import type { DataAccount } from '../../../../agent/features/projects/contract/account.ts'
 import type { PoolSnapshotList } from '../../../../agent/features/projects/contract/standby.ts'
 import { safety } from '../../../safety.ts'
 import { until } from '../../../until.ts'
-import { DISK, plugDisk, textOf, withLedger } from './ledger.ts'
+import { DISK, ledgerFile, plugDisk, textOf, withLedger } from './ledger.ts'
 
 const NOTES = { 'db:/volume': '/volume/note', './files:/folder': '/folder/note' }
 
@@ -55,5 +56,32 @@ t.test('a backup that is newer than the standby is restored, and the lost holder
     await ledger.copied()
     await n1.must('projects move ledger n2 --yes')
     t.strictSame([ledger.instance('db').server.name, await ledger.word()], ['n2', 'newer'])
+  })
+})
+
+t.test('a restore into a pool replaces the data that a removal has left on an absent host', async (t) => {
+  await withLedger(3, async (ledger, [n1, n2, n3]) => {
+    await ledger.open(n2, { flags: '--standby-on n3 --takeover manual' })
+    await ledger.protect('n1')
+    await ledger.deploy(ledgerFile(), '--no-standby --yes')
+    await ledger.until(({ standby, move }) => standby === undefined && move === null)
+    await ledger.note('removed')
+    await n1.must('projects remove ledger')
+    n2.host.powerOff()
+    await until(async () => /n2 .*failed/.test(await n1.must('members')), { within: 120_000 })
+    await ledger.must('restore', `--on ${n3.name}`)
+    n2.host.boot()
+    await ledger.hostsReady()
+    const statesOnN2 = async () =>
+      (await n1.api<DataAccount>('projects/ledger/data')).places.flatMap(({ node, state, place }) =>
+        node === 'n2' && 'volume' in place ? state : [],
+      )
+    const states = await until(async () => {
+      const found = await statesOnN2()
+      return found.length > 0 && found
+    })
+    t.notOk(states.includes('live'), safety('the old data are not called live'))
+    t.equal(await ledger.word(), 'saved')
+    t.equal(ledger.copiesOf('removed', n2), 1, safety('the old data are kept'))
   })
 })

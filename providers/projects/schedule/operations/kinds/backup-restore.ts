@@ -91,14 +91,12 @@ function switchedToBackup(project: Project, move: Move, report: MoveReport, clus
     const offer = report.epoch ? { ...report, epoch: { ...report.epoch, ...versions, ...origin } } : report
     // The home of a pool has no `acceptedAt`, by which other hosts would see that a removed project's data outside pools are replaced.
     const at = new Date(cluster.nowMs).toISOString()
-    const replacedCopies = (backup.replaces?.nodes ?? []).flatMap((node) =>
-      node === to ? [] : { node, to, at },
+    // An absent host could not say whether it has such data.
+    const absent = cluster.nodes.flatMap(({ name, status }) => (current === null && status !== 'up' ? name : []))
+    const pooled = [...(backup.replaces?.nodes ?? []), ...absent].reduce<Project>(
+      (next, node) => noteCopyReplaced(next, node, to, at),
+      { ...restored, standby: { ...standby, includes } },
     )
-    const pooled = {
-      ...restored,
-      ...(replacedCopies.length > 0 && { replacedCopies }),
-      standby: { ...standby, includes },
-    }
     return placeCopy(switchPool(pooled, move, offer, cluster), to, cluster.nowMs)
   }
   const home: Home = {
