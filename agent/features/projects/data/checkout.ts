@@ -21,15 +21,15 @@ export function withoutCheckout(
   if (folder === undefined || on?.kind === 'all') return survey
   const { pool, homes, refilled, withNewFolders = [] } = survey
   const placesOn = (hosts: readonly Home[] = []) => hosts.find((home) => home.node === node)?.places ?? {}
-  const runsElsewhere = on?.kind === 'nodes' ? !on.nodes.includes(node) : homes.length > 1
+  const unused = placesOn(withNewFolders.includes(node) ? homes : refilled)
+  const isInPool = (key: string): boolean =>
+    Object.keys(pool?.places ?? {}).some((each) => areOverlapping(each, key))
+  const isPlacedElsewhere = on?.kind === 'nodes' ? !on.nodes.includes(node) : homes.length > 1
   // On the pool's own host, a folder that the pool lacks is copied into the pool, so it stays in the survey.
-  const isSuperseded = (key: string): boolean =>
-    pool?.node === node
-      ? Object.keys(pool.places).some((each) => areOverlapping(each, key))
-      : pool !== undefined || runsElsewhere
-  const keys = Object.entries(placesOn(withNewFolders.includes(node) ? homes : refilled))
-    .filter(([key, place]) => isBeside(folder, key, place))
-    .flatMap(([key]) => (isSuperseded(key) && holdsNoData(request, key) ? key : []))
+  const runsElsewhere = pool === undefined ? isPlacedElsewhere : pool.node !== node
+  const keys = Object.entries(placesOn(homes))
+    .filter(([key, place]) => isBeside(folder, key, place) && holdsNoData(request, key))
+    .flatMap(([key]) => (isInPool(key) || (runsElsewhere && key in unused) ? key : []))
   const withoutThem = (hosts: readonly Home[]): Home[] =>
     hosts.flatMap((home) => {
       const places = home.node === node ? without(home.places, ...keys) : home.places

@@ -26,7 +26,11 @@ const WAYS = {
     return ' --takeover manual'
   },
   async 'in a pool on the same host'(home: Home) {
-    await WAYS['in a pool on another host'](home)
+    await home.sh(CHECK_OUT)
+    await home.must('deploy ~/blog')
+    await home.must('deploy ~/blog --standby --takeover manual')
+    await home.must('projects move blog n2')
+    await home.sh(`rm blog/conf; ${CHECK_OUT}`)
     await home.must('projects move blog n1')
     return ' --takeover manual'
   },
