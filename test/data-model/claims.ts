@@ -82,7 +82,9 @@ export class Claims {
     if (holder === undefined) return []
     const pool = list(onHost(holder, POOLS))
       .flatMap((name) => (name.startsWith(`${summary.name}.`) ? `${POOLS}/${name}` : []))
-      .find((folder) => existsSync(onHost(holder, `${folder}/btrfs/live/.`)))
+      .filter((folder) => existsSync(onHost(holder, `${folder}/btrfs/live/.`)))
+      // A released project leaves its former pool mounted if that has unsent writes.
+      .find((folder, _, all) => all.length === 1 || spare === undefined || existsSync(onHost(spare, folder)))
     if (pool === undefined)
       return standby?.state === 'armed'
         ? [

@@ -92,11 +92,12 @@ function switchedToBackup(project: Project, move: Move, report: MoveReport, clus
     // The home of a pool has no `acceptedAt`, by which other hosts would see that a removed project's data outside pools are replaced.
     const at = new Date(cluster.nowMs).toISOString()
     // An absent host could not say whether it has such data.
-    const absent = cluster.nodes.flatMap(({ name, status }) => (current === null && status !== 'up' ? name : []))
-    const pooled = [...(backup.replaces?.nodes ?? []), ...absent].reduce<Project>(
-      (next, node) => noteCopyReplaced(next, node, to, at),
-      { ...restored, standby: { ...standby, includes } },
+    const absent = cluster.nodes.flatMap(({ name, status }) =>
+      current === null && status !== 'up' ? name : [],
     )
+    const replaced = [...(backup.replaces?.nodes ?? []), ...absent]
+    const noted = replaced.reduce((next, node) => noteCopyReplaced(next, node, to, at), restored)
+    const pooled = { ...noted, standby: { ...standby, includes } }
     return placeCopy(switchPool(pooled, move, offer, cluster), to, cluster.nowMs)
   }
   const home: Home = {
