@@ -31,7 +31,7 @@ export function setAsideFindings(
         node,
         subject: path,
         seen: `${node} has rejoined after a takeover, and has saved its former state of the cluster in ${path}`,
-        remedy: `Repeat the deploys and the changes of keys, secrets, tokens and settings that only ${node} had. There, \`sudo constellation snapshot inspect ${path}\` describes the file, and \`snapshot restore\` would put it in place of the present state. Delete the file to end this warning.`,
+        remedy: `If you have changed nothing while the other host was away, delete that file. Otherwise first repeat the deploys and the changes of keys, secrets, tokens and settings that only ${node} had. There, \`sudo constellation snapshot inspect ${path}\` describes the file, and \`snapshot restore\` would put it in place of the present state.`,
       }),
     )
 }

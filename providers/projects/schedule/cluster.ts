@@ -81,6 +81,8 @@ export interface Cluster {
   moveOf(project: string): MoveReport | null
   /** Returns the node that holds a project's lease, which only one host at a time can have; null if none does. */
   holderOf(project: string): string | null
+  /** Returns for how many milliseconds this node has at least not heard from another; undefined if that one answers. */
+  silentMsOf?(node: string): number | undefined
 }
 
 /** The cluster, plus the timers and measurements that exist only in the scheduler's memory. A new scheduler starts without them. */

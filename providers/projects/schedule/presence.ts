@@ -29,17 +29,27 @@ type Seen = Pick<Member, 'name' | 'status' | 'meta'>
 export class Presence {
   /** For each member that is not up: when it was first seen down, and whether only its agent has stopped while the host still runs. */
   #down = new Map<string, { readonly since: number; readonly isAgentOnly: boolean }>()
+  /** For each member whose agent does not answer: when that was first seen. */
+  readonly #silentSince = new Map<string, number>()
   #leaderlessSince: number | null = Number.NEGATIVE_INFINITY
   #settledAt = Number.POSITIVE_INFINITY
 
   /** Notes a member's status. Call it whenever a member changes. */
   see(member: Seen, now: number): void {
+    if (member.status === 'alive') this.#silentSince.delete(member.name)
+    else this.#silentSince.getOrInsert(member.name, now)
     if (isUp(member)) return void this.#down.delete(member.name)
     const { since = now, isAgentOnly = false } = this.#down.get(member.name) ?? {}
     this.#down.set(member.name, {
       since,
       isAgentOnly: isAgentOnly || (member.status === 'failed' && now - since < REFUSAL_MS),
     })
+  }
+
+  /** Returns for how long a member has at least been silent; undefined if it answers. */
+  silentMsOf(name: string, now: number): number | undefined {
+    const since = this.#silentSince.get(name)
+    return since === undefined ? undefined : now - since
   }
 
   /** Notes whether the cluster has a leader. Call it whenever the leader changes. */
@@ -65,6 +75,7 @@ export class Presence {
     for (const member of members)
       if (byName.get(member.name)?.status !== 'alive') byName.set(member.name, member)
     this.#down = new Map(this.#down.entries().filter(([name]) => byName.has(name)))
+    for (const name of this.#silentSince.keys()) if (!byName.has(name)) this.#silentSince.delete(name)
     return [...byName.values()].map((member) => {
       this.see(member, now)
       const networks = member.meta[ADDRESS_NETWORKS]?.split(',').filter(Boolean)

@@ -4,6 +4,7 @@ import type { StoredBackup } from '../../../../providers/projects/model/backups/
 import { ProjectError } from '../../../../providers/projects/model/errors.ts'
 import type { RepositoryProbe } from '../../../../providers/restic/repository.ts'
 import { parseTarget } from '../../../../providers/restic/target.ts'
+import { fieldsOf } from '../../../../runtime/json.ts'
 import type { BackupListing, NamedTarget } from '../contract/backup-operations.ts'
 import type { BackupsContext } from './context.ts'
 import { askRepository, dataHostsOf, openNamedTarget, type ResolvedTarget } from './targets.ts'
@@ -68,7 +69,8 @@ export async function searchTargets(
         const isLate = limit?.aborted === true && error === limit.reason
         if (!(isLate || error instanceof ProjectError) || (isNamed && reads.length === 1)) throw error
         const text = isLate ? 'it has not answered in time; --from waits longer' : error.message
-        problems.push({ address, text, ...(isFormer && { isFormer }) })
+        const isMissing = fieldsOf(error.cause).code === 'RESTIC_MISSING'
+        problems.push({ address, text, ...(isFormer && { isFormer }), ...(isMissing && { isMissing }) })
         return []
       })
     }),

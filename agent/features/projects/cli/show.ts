@@ -124,12 +124,14 @@ function detailLines(project: ProjectDetail): readonly string[] {
   })
 }
 
-function copyRows({ copies }: RecordDetail): readonly string[][] {
+function copyRows({ copies, standby }: RecordDetail): readonly string[][] {
+  const spareText = (node: string, state: string): string =>
+    state === 'no-data' ? 'waits' : node === standby?.node ? 'standby' : 'spare'
   return copies
     .filter((copy) => !isReadySpare(copy))
     .map(({ node, role, state, text }) => [
       node,
-      role === 'copy' ? state : role === 'spare' && state === 'no-data' ? 'waits' : role,
+      role === 'copy' ? state : role === 'spare' ? spareText(node, state) : role,
       shortDigests(text),
     ])
 }

@@ -76,7 +76,12 @@ export interface BackupListing {
   /** The backups that were found, oldest first. */
   readonly backups: readonly ListedBackup[]
   /** The backup targets that could not be read, each with its error. */
-  readonly problems: readonly { readonly address: string; readonly text: string; readonly isFormer?: true }[]
+  readonly problems: readonly {
+    readonly address: string
+    readonly text: string
+    readonly isFormer?: true
+    readonly isMissing?: true
+  }[]
 }
 
 export interface BackupRestoreSpec {

@@ -213,6 +213,7 @@ export const BackupList = Type.Object({
       address: Type.String(),
       text: Type.String(),
       isFormer: Type.Optional(flag('It gets no more backups')),
+      isMissing: Type.Optional(flag('It has answered, and has no repository of this name')),
     }),
   ),
 })

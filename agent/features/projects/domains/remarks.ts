@@ -218,7 +218,7 @@ export function* unreachable(
     const tunnels = ', or turn tunnels on: `sudo constellation settings set providers.reach.tunnels true`'
     yield {
       where,
-      message: `no Traefik could reach ${JSON.stringify(name)}: it publishes no port and gets no tunnel`,
+      message: `no Traefik could reach ${JSON.stringify(name)}: this deploy publishes none of its ports, and it gets no tunnel`,
       remedy: `publish the port of its container, as in ports: ["80"]${reach === 'setting' ? tunnels : ''}`,
     }
   }

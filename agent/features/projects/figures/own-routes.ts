@@ -18,6 +18,8 @@ const OWN_REMEDY =
   'give Traefik `metrics.prometheus.addRoutersLabels: true`, and set projects.traefik_metrics to the URL of its metrics'
 /** The states in which a project should answer requests. In any other it was stopped, or another finding says why it does not answer. */
 const SERVING = ['running', 'deploying', 'waiting']
+/** How long after an error Traefik's counters may first be read with it. */
+const COUNTED_LATE_MS = 20_000
 
 /** Samples the requests that the Traefik of this host has passed to projects. */
 export class RouteFigures {
@@ -69,20 +71,31 @@ export class RouteFigures {
 
   findings(): readonly Finding[] {
     const { node, clock } = this.#host
+    this.#forgetExplained()
     return [...this.#routers].flatMap(([name, router]) =>
       failingRoute(node, router, this.meter.recent.get(name) ?? [], clock.wall()),
     )
   }
 
-  /** Forgets the 5xx errors of routes whose project is known to be down, so that they cause no finding, not even after the outage. */
+  /** Forgets the 5xx errors of routes whose project is known to be down or has just had a failed update, since other findings report those. */
   #forgetExplained(): void {
     const failing = [...this.meter.recent].filter(([, samples]) => samples.some(({ errors }) => errors > 0))
     if (failing.length === 0) return
     const cluster = this.#clusterOf()
-    for (const [name] of failing) {
+    for (const [name, samples] of failing) {
       const groups = groupsOf(this.#routers.get(name)?.project ?? '', cluster.projects)
-      if (groups.length === 0 || groups.some((each) => !SERVING.includes(summaryOf(each, cluster).state)))
-        this.meter.recent.delete(name)
+      const firstMs = samples.find(({ errors }) => errors > 0)?.atMs ?? 0
+      const hasFailedUpdate = groups
+        .flatMap(({ outcomes }) => outcomes)
+        .some(
+          ({ of, result, atMs }) =>
+            typeof of === 'number' &&
+            result === 'failed' &&
+            firstMs < atMs + COUNTED_LATE_MS &&
+            atMs <= cluster.nowMs,
+        )
+      const isDown = groups.some((each) => !SERVING.includes(summaryOf(each, cluster).state))
+      if (groups.length === 0 || isDown || hasFailedUpdate) this.meter.recent.delete(name)
     }
   }
 }

@@ -48,7 +48,7 @@ export function containerFindings(
 /** Reports a route that keeps answering with 5xx. The finding names no node, so that the reports from all Traefiks merge into one. */
 export function failingRoute(
   node: string,
-  { name, project, service }: ProjectRouter,
+  { name, project, service, urls }: ProjectRouter,
   samples: readonly RequestSample[],
   nowMs: number,
 ): readonly Finding[] {
@@ -60,8 +60,8 @@ export function failingRoute(
     return []
   if (failed.every(({ atMs }) => nowMs - atMs >= FAILING.quietMs)) return []
   const texts = explained(
-    `the route "${name}" of the project "${project}" often answers with 5xx`,
-    `${errors} of ${requests} requests within ${lasting(RECENT_MS)}, through the Traefik on ${node}`,
+    `a route of the project "${project}" often answers with 5xx`,
+    `${errors} of ${requests} requests to ${urls[0] ?? `the router "${name}"`} within ${lasting(RECENT_MS)}, through the Traefik on ${node}`,
   )
   return [
     findingAbout(project, 'project-route-failing', {

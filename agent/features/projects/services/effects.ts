@@ -23,9 +23,6 @@ import { conversionOf } from '../standby/survival.ts'
 
 /* What a plan says about each service: here whether it starts, stays or stops first, and in `distinct-names.ts` which name it gets. */
 
-/** How many changes of one service a deploy plan lists by name. The rest are only counted. */
-const NAMED_MAX = 12
-
 type Effect = Omit<DeployPlan['services'][number], 'name'>
 
 /** The facts from which a deploy plan works out what happens to each service. */
@@ -277,11 +274,7 @@ function whyChanged(
       .map((each) => `the secret "${each}"`),
   ]
   if (changes.length === 1) return `${changes[0]} ${edited === undefined ? 'has' : 'have'} changed`
-  if (changes.length > 1) {
-    const shown = changes.slice(0, Math.min(NAMED_MAX, changes.length - 1))
-    const left = changes.length - shown.length
-    return `${shown.join(', ')} and ${left > 1 ? `${left} more` : changes.at(-1)} have changed`
-  }
+  if (changes.length > 1) return `${changes.slice(0, -1).join(', ')} and ${changes.at(-1)} have changed`
   if (before && before.routing !== outline.routing) return 'its routes have changed'
   if (isRedefined) return 'its settings or files have changed'
   if (shapeOf(running, name)?.setsOwners !== shapeOf(version, name)?.setsOwners)

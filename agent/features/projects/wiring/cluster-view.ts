@@ -159,6 +159,7 @@ export class ClusterView {
         ),
       moveOf: (name) => moves.values.get(name) ?? null,
       holderOf: (name) => this.#holders.get(name) ?? null,
+      silentMsOf: (name) => this.#presence.silentMsOf(name, clock.now()),
     }
   }
 }

@@ -85,7 +85,7 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
     const undone = hasMissedRestore(project, copy.name) ? '; it is from before the last restore of data' : ''
     return offerEpoch(
       attempt,
-      `it has taken over with a copy that ${lackText({ ageMs, lacksMs }, move.from)}${isConfirmed ? '; that copy has every confirmed write' : ''}${undone}`,
+      `its copy of the data ${lackText({ ageMs, lacksMs }, move.from)}${isConfirmed ? '; that copy has every confirmed write' : ''}${undone}`,
       copy.name,
     )
   }

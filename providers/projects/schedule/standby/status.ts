@@ -1,5 +1,6 @@
 import { lasting } from '../../../../runtime/words.ts'
 import { divergenceText } from '../../model/divergence.ts'
+import { lackText } from '../../model/lack-text.ts'
 import { operationOf } from '../../model/operation.ts'
 import { lackedOn } from '../../model/pool-contents.ts'
 import {
@@ -163,13 +164,19 @@ function isFenced(project: PooledProject): boolean {
   )
 }
 
-/** Says how old the standby's copy of the data is. */
+/** Says how old the standby's copy of the data is, or which writes it lacks if the primary host has gone silent since. */
 export function copyText(project: PooledProject, cluster: Cluster): string {
   const { node } = project.standby
   const { copiedAtMs = null, currentEpoch = null } = poolReportOf(project, node, cluster) ?? {}
-  if (copiedAtMs !== null)
-    return `the copy on ${node} is ${lasting(Math.max(0, cluster.nowMs - copiedAtMs))} old`
-  return currentEpoch === null ? `${node} has no copy` : `the copy on ${node} is less than half a minute old`
+  if (copiedAtMs === null)
+    return currentEpoch === null
+      ? `${node} has no copy`
+      : `the copy on ${node} is less than half a minute old`
+  const [holder, ageMs] = [dataHolderOf(project), Math.max(0, cluster.nowMs - copiedAtMs)]
+  const silentMs = cluster.silentMsOf?.(holder)
+  return silentMs === undefined || silentMs > ageMs
+    ? `the copy on ${node} is ${lasting(ageMs)} old`
+    : `the copy on ${node} ${lackText({ ageMs, lacksMs: ageMs - silentMs }, holder)}`
 }
 
 /** Returns a status clause which warns that the standby may lack acknowledged writes despite `--confirm-writes`; "" if it may take over by itself. */

@@ -5,7 +5,7 @@ import t, { type Test } from 'tap'
 import { until } from '../../../until.ts'
 import { foundCluster, type Server } from '../../cluster.ts'
 import { commandsIn, shows, systemctl, told } from '../../operator.ts'
-import { app } from '../../project.ts'
+import { app, Project } from '../../project.ts'
 import { simulate } from '../../simulate.ts'
 import { Ledger } from '../standby/ledger.ts'
 
@@ -124,3 +124,33 @@ t.test(
     })
   },
 )
+
+t.test('a failed update gives one finding, and a first backup is awaited without a warning', async (t) => {
+  await withMiniflux(2, async (project) => {
+    const [n1] = project.servers
+    const miniflux = app(2, { expose: [80], environment: { STATUS: '500' } })
+    const broken = { ...COMPOSE, services: { ...COMPOSE.services, miniflux } }
+    t.match(await project.tryDeploy(broken), { code: 1 })
+    await reads(t, n1, 'a failed update', ['two-hosts', 'project-version-failed'])
+
+    await n1.must('projects backup miniflux --to n2 --yes --detach')
+    t.match(await n1.run('projects backups miniflux'), { code: 0, err: /first backup to n2 has not ended/ })
+  })
+})
+
+t.test('a project that waits for its takeover says how little its copy lacks', async (t) => {
+  await withMiniflux(2, async (project) => {
+    const [n1, n2] = project.servers
+    await n1.must('projects backup miniflux --to n2 --yes')
+    const other = new Project(project.servers, 'other')
+    const deploy = { on: 'n1', standby: 'n2', backup: { to: 'n2' } }
+    await other.deploy({ ...COMPOSE, 'x-constellation': { deploy } }, '--yes')
+    await sleep(60_000)
+    n1.host.powerOff()
+    await sleep(300_000)
+    await n2.must('projects takeover other --yes')
+    await sleep(60_000)
+    t.match((await told(n2, 'project-takeover-waits')).seen, LOSS)
+    t.match((await told(n2, 'project-backup-same-host')).remedy, 'projects checkout other FOLDER')
+  })
+})

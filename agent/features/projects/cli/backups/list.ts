@@ -48,8 +48,14 @@ export async function runBackups(
         : [],
     ]),
   )
+  const { awaited = [], problems = [] } = Object.groupBy(list.problems, ({ address, isMissing }) =>
+    isMissing && awaitsFirstBackup(status, address) ? 'awaited' : 'problems',
+  )
   io.note([
-    ...problemLines(list),
+    ...awaited.map(
+      ({ address }) => `The first backup to ${address} has not ended, so nothing is listed there yet.`,
+    ),
+    ...problemLines({ ...list, problems }),
     ...list.problems.flatMap(({ address, isFormer }) =>
       isFormer && status.formerTargets?.includes(address)
         ? `If ${address} is gone for good, \`sudo ${subject.command('backup')} --remove ${shellQuote(address)}\` forgets it.`
@@ -58,7 +64,16 @@ export async function runBackups(
     ...futureLines([...list.backups, ...snapshots]),
     ...silent.map((node) => `warning: ${node} did not answer, so its snapshots are not listed`),
   ])
-  if (list.problems.some(({ isFormer }) => !isFormer)) io.exitCode = 1
+  if (problems.some(({ isFormer }) => !isFormer)) io.exitCode = 1
+}
+
+/** Tells whether the first backup to a target is due or under way. Until it has created the repository, that target cannot be read. */
+function awaitsFirstBackup({ tasks }: BackupStatusAnswer, target: string): boolean {
+  const own = tasks.filter(({ kind, address }) => kind === 'backup' && address === target)
+  return (
+    own.length > 0 &&
+    own.every(({ last, state, obstacle }) => last === null && state !== 'idle' && obstacle === null)
+  )
 }
 
 /** Marks the backup targets that could not be read just now as unreadable, whatever their last scheduled check has found. */
@@ -72,7 +87,10 @@ function withProblems(status: BackupStatusAnswer, { problems }: BackupList): Bac
 }
 
 function periodicLines({ name }: BackupSubject, snapshots: PoolSnapshotList['snapshots']): readonly string[] {
-  const times = snapshots.flatMap(({ kind, at }) => (kind === 'copy' ? localTime(at) : []))
+  const times = snapshots
+    .flatMap(({ kind, at }) => (kind === 'copy' ? at : []))
+    .sort()
+    .map((at) => localTime(at))
   if (times.length === 0) return []
   const span = times.length === 1 ? `of ${times[0]}` : `from ${times[0]} to ${times.at(-1)}`
   return [

@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { listed } from '../../../../../runtime/words.ts'
 import { connect } from '../../../../cli/client-command.ts'
 import type { CliIo } from '../../../../cli/io.ts'
 import { localTime, renderTable } from '../../../../cli/table.ts'
@@ -45,9 +46,12 @@ export async function runDataRollback(
 }
 
 function listLines({ snapshots, silent }: PoolSnapshotList): readonly string[] {
-  const folders = new Map(
-    snapshots.flatMap(({ places }) => places.map(({ node, path }) => [node, posix.dirname(path)])),
+  const folders = Map.groupBy(
+    snapshots.flatMap(({ places }) => places),
+    ({ path }) => posix.dirname(path),
   )
+  const hostsOf = (places: readonly { readonly node: string }[]): string =>
+    folders.size === 1 ? 'each of its HOSTS' : listed([...new Set(places.map(({ node }) => node))])
   const rows = snapshots.map(({ id, at, kind, version, places }) => [
     localTime(at),
     SNAPSHOT_KINDS[kind],
@@ -57,7 +61,9 @@ function listLines({ snapshots, silent }: PoolSnapshotList): readonly string[] {
   ])
   return [
     ...renderTable(['TIME', 'KIND', 'VERSION', 'HOSTS', 'ID'], rows, 'no snapshots'),
-    ...folders.entries().map(([node, folder]) => `On ${node} you can read the files in ${folder}/ID.`),
+    ...folders
+      .entries()
+      .map(([folder, places]) => `A snapshot has its files in ${folder}/ID on ${hostsOf(places)}.`),
     ...silent.map((node) => `${node} did not answer, so its snapshots are not listed.`),
   ]
 }

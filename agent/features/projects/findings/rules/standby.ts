@@ -116,7 +116,7 @@ function findMissingProtection(facts: ProjectFacts): readonly Finding[] {
     last?.kind === 'takeover' && last.result === 'done' && cluster.nowMs - last.atMs < TAKEOVER_TOLD_MS
   // A recent takeover is reported in place of the standby's state. The exception is a new standby that got the data and then went away.
   if (isTakenOver && (isUp || copiedEpoch < epochOf(project))) {
-    const seen = `${holder} has taken over ${titleOf(project)} with its standby copy`
+    const seen = `${titleOf(project)} was taken over by its standby ${holder}`
     // The text stored with the takeover's outcome says which writes were lost because the standby had not received them.
     const told = explained(seen, last.text)
     return [reportOn(project, 'project-taken-over', { ...told, ...(node && !isUp && { absentHost: node }) })]
@@ -172,14 +172,14 @@ function* findingsIn(
     yield reportOn(project, 'project-pool-failing', { node, ...explained(`${pool} fails`, problem) })
   // If another host wrote unreplicated data during the present primary's term, the data have diverged. `findDivergedData` reports that instead.
   for (const snapshot of unsent.filter((each) => isHolder || !hasKeptCopy([each], epochOf(project)))) {
-    const kept = `${node} keeps writes of ${titleOf(project)} that it had not sent before a takeover`
+    const kept = `${titleOf(project)} has writes on ${node} that were not sent before a takeover`
     const takeover = takeoverAfter(project, snapshot)
     const snapshots = command`projects snapshots ${addressOf(project)}`
     yield findingAbout(project, 'project-unsent-writes', {
       node,
       subject: `${project.name}:${snapshot}`,
       ...(takeover ? explained(kept, takeover.text) : { seen: `${kept} or a restore` }),
-      remedy: advice`Look for files that you miss in the folder that ${snapshots} shows. Then end this warning with ${command`projects snapshots ${addressOf(project)} --delete ${snapshot}`}.`,
+      remedy: advice`Look on ${node} for files that you miss, in the folder that ${snapshots} shows. Then end this warning with ${command`projects snapshots ${addressOf(project)} --delete ${snapshot}`}.`,
     })
   }
 }

@@ -41,7 +41,7 @@ t.test('a plan names each changed key, also beside a new image, and no value', a
   const many = Array.from({ length: 20 }, (_, index) => `V${index}=1`).join('\n')
   t.match(
     await changeAfter('SAME=1', `SAME=1\n${many}`),
-    /^its image, environment.V0, .* and 9 more have changed$/,
+    /^its image(, environment.V\d+){19} and environment.V9 have changed$/,
   )
 })
 

@@ -29,7 +29,7 @@ t.test('each trouble of a standby is one finding', async (t) => {
   reportPool('n2', { isTight: true, unsent: ['s1'] })
   t.match(found(), [
     { code: 'project-pool-tight', node: 'n2' },
-    { code: 'project-unsent-writes', remedy: /^Look for .*snapshots shop`.*--delete s1`\.$/ },
+    { code: 'project-unsent-writes', remedy: /^Look on n2 for .*snapshots shop`.*--delete s1`\.$/ },
   ])
   lose('n2')
   t.match(found(), [{ code: 'project-standby-missing', node: null }])
