@@ -100,8 +100,8 @@ export async function plainRuns(site: Site): Promise<unknown[]> {
     }
     writeFileSync(`${site.folder}/compose.yaml`, JSON.stringify({ services: { db, web }, ...GRANTS }))
     writeFileSync(`${site.folder}/key`, 'sesame')
-    writeFileSync(`${site.folder}/mark.env`, `MARK=${mark}\n`)
-    const result = await site.compose('-p plain --env-file mark.env up -d')
+    writeFileSync(`${site.folder}/mark.env`, `MARK=${mark}\nCOMPOSE_PROJECT_NAME=plain\n`)
+    const result = await site.compose('--env-file mark.env up -d')
     const ids = (await listed(site, 'plain')).flatMap(({ Id, Mounts }) => [
       Id,
       ...Mounts.flatMap(({ Name }) => Name ?? []),

@@ -56,7 +56,7 @@ async function compose(words: string[], { env, stdin, files: { cwd } }: Process)
   const texts = await Promise.all(
     files.map((file) => (file === '-' ? text(stdin) : readFileSync(file, 'utf8'))),
   )
-  const project = loadProject(name ?? posix.basename(folder), texts, folder, env, envFiles)
+  const project = loadProject(name, texts, folder, env, envFiles)
   if (command === 'config --format json')
     return `${JSON.stringify(project, sorted).replaceAll('$', () => '$$')}\n`
   const starts = command !== 'down' && (UP[command] ?? refuse(`the command ${command}`))

@@ -26,7 +26,7 @@ const REPLACED = ['command', 'entrypoint', 'test']
 
 /** Interpolates and merges the texts of Compose files, and drops what no active service uses. @throws ComposeFailure */
 export function loadProject(
-  name: string,
+  given: string | undefined,
   texts: readonly string[],
   folder: string,
   env: Variables,
@@ -35,6 +35,7 @@ export function loadProject(
   const read = envFiles.length > 0 ? envFiles : [`${folder}/.env`].filter((file) => existsSync(file))
   const ofFiles: Record<string, string> = {}
   for (const file of read) Object.assign(ofFiles, readEnvFile(file, { ...ofFiles, ...env }))
+  const name = given ?? env.COMPOSE_PROJECT_NAME ?? ofFiles.COMPOSE_PROJECT_NAME ?? posix.basename(folder)
   const variables = {
     ...ofFiles,
     ...env,
