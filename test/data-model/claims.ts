@@ -48,7 +48,7 @@ export class Claims {
     for (const project of this.#play.projects.filter(({ deployed }) => deployed !== null)) {
       const detail = await this.#play.watch.detail(project)
       for (const group of detail === null ? [] : (detail.groups ?? [detail]))
-        violations.push(...this.#judgeArmed(group))
+        violations.push(...(await this.#judgeArmed(group)))
       if (detail?.summary.wanted === 'running' && !runs(project, running))
         violations.push(...(await this.#judgeDown(project)))
     }
@@ -75,16 +75,12 @@ export class Claims {
   }
 
   /** One snapshot of an armed standby must have all markers that the holder has had for longer than the copy is old. */
-  #judgeArmed({ summary, standby }: Group): Violation[] {
+  async #judgeArmed({ summary, standby }: Group): Promise<Violation[]> {
     const [holder, spare] = [standby?.holder, standby?.node].map((name) =>
       this.#play.cluster.living.find((host) => host.name === name),
     )
     if (holder === undefined) return []
-    const pool = list(onHost(holder, POOLS))
-      .flatMap((name) => (name.startsWith(`${summary.name}.`) ? `${POOLS}/${name}` : []))
-      .filter((folder) => existsSync(onHost(holder, `${folder}/btrfs/live/.`)))
-      // A released project leaves its former pool mounted if that has unsent writes.
-      .find((folder, _, all) => all.length === 1 || spare === undefined || existsSync(onHost(spare, folder)))
+    const pool = await this.#presentPool(summary.name, holder)
     if (pool === undefined)
       return standby?.state === 'armed'
         ? [
@@ -109,6 +105,16 @@ export class Claims {
       return []
     const text = `${summary.name} is armed with a copy of ${standby.ageMs} ms ago, and no snapshot on ${spare.name} has ${due.join(' ')}`
     return [violation('claims', 'armed', text)]
+  }
+
+  /** Returns the folder of the pool that the holder has mounted. A release or a restore can leave a former pool mounted beside it. */
+  async #presentPool(name: string, holder: Host): Promise<string | undefined> {
+    const pools = list(onHost(holder, POOLS))
+      .flatMap((each) => (each.startsWith(`${name}.`) ? `${POOLS}/${each}` : []))
+      .filter((folder) => existsSync(onHost(holder, `${folder}/btrfs/live/.`)))
+    if (pools.length < 2) return pools[0]
+    const { out } = await holder.run(`constellation projects snapshots ${name} --json`)
+    return pools.find((folder) => out.includes(`${folder}/`))
   }
 
   #look(pool: string, holder: Host): ReadonlyMap<string, number> {
