@@ -6,7 +6,7 @@
 import type { DataPlace, Home } from '../../model/project.ts'
 import { readPlaceContents } from '../host/contents.ts'
 import type { DataHost } from '../host/data-host.ts'
-import type { ProjectMarks } from '../marks/marks.ts'
+import { leftMarkOf, type ProjectMarks } from '../marks/marks.ts'
 import { holds, holdsAny, pickPlaces } from '../places.ts'
 import { probeContents } from '../storage/lookups.ts'
 import { isBound } from '../storage/volumes.ts'
@@ -17,9 +17,11 @@ export async function refilledNames(
   { left, renamed }: ProjectMarks,
   signal: AbortSignal,
 ): Promise<readonly DataPlace[]> {
-  const vacated = renamed.flatMap(({ id, places }) =>
-    left.some((mark) => mark.id === id && mark.isFinal) ? Object.values(places) : [],
-  )
+  // A move back takes its names out of the marker file of stale data, which may go on listing an unnamed volume.
+  const vacated = renamed.flatMap(({ id, places }) => {
+    const stale = left.filter((mark) => mark.id === id && mark.isFinal)
+    return Object.values(places).filter((name) => leftMarkOf(stale, name) !== undefined)
+  })
   const foundAt = await probeContents(host.storage, vacated, signal)
   const taken: DataPlace[] = []
   // A volume that only blocks a name is recognised by inspecting it in Docker, which saves starting a helper container.

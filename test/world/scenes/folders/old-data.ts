@@ -94,3 +94,19 @@ t.test('a removal gives back the folder and the paths of the user', async (t) =>
     await until(async () => (await home.places('own')).every(({ place }) => !('pool' in place)))
   })
 })
+
+t.test('a removed project that had moved away and back continues with its data', async (t) => {
+  await withHome(2, async (home) => {
+    const blog = home.project('blog')
+    home.compose('blog', 'db:/db', '/unnamed')
+    await home.must('deploy ~/blog --on n1')
+    for (const host of ['n2', 'n1']) {
+      await home.must(`projects move blog ${host}`)
+      for (const path of ['/db/rows', '/unnamed/rows']) await blog.store('app', path, host)
+    }
+    await home.must('projects remove blog')
+    if (!t.match(await home.said('deploy ~/blog'), /exit 0$/)) return
+    for (const path of ['/db/rows', '/unnamed/rows'])
+      t.equal(await blog.load('app', path), 'n1', safety('the data are the newest'))
+  })
+})
