@@ -188,8 +188,9 @@ export class Play {
   async change(project: Project, words: string, effect: Effect = {}): Promise<Change> {
     const [{ model, watch, visitor }, { spec, contents, interruption, isByColleague }] = [this, effect]
     const [left, stateBefore] = [model.contentsOf(project), await this.#state(project)]
-    // The product may change a project that should run and is down at any moment.
-    const isAtRest = project.mustRun || (await watch.detail(project))?.summary.wanted === 'stopped'
+    const { summary, standby } = (await watch.detail(project)) ?? {}
+    // At any moment, the product may change a project that should run and is down, or begin a conversion that has waited for a probation.
+    const isAtRest = (project.mustRun || summary?.wanted === 'stopped') && standby?.state !== 'converting'
     const isDeploy = words.startsWith('deploy ')
     // The steps of the hosts tell a deploy that has failed from one that was refused.
     const isVerbose = isDeploy && this.cluster.hasVerboseDeploy
