@@ -21,7 +21,7 @@ import {
   routesHost,
 } from '../spec/routes/own-labels.ts'
 import { HTTPS_PORT, portlessFronts, webPorts } from '../spec/routes/web-ports.ts'
-import type { DomainWish } from '../spec/settings/domain.ts'
+import type { DomainSpec } from '../spec/settings/domain.ts'
 import { guessWebPort, mayStartTheSite } from './guessing.ts'
 import { networkOwnerOf } from './publishing.ts'
 
@@ -37,7 +37,7 @@ const LISTED_MAX = 12
  * @param imagePorts the TCP ports that images declare with `EXPOSE`, by their names in the files, as far as a host has them
  */
 export function resolveDomain(
-  wish: DomainWish,
+  wish: DomainSpec,
   before: DomainRoute | undefined,
   services: readonly LoadedService[],
   imagePorts: ImagePorts = new Map(),
@@ -53,7 +53,7 @@ export function resolveDomain(
 }
 
 function targetOf(
-  wish: DomainWish,
+  wish: DomainSpec,
   before: DomainRoute | undefined,
   services: readonly LoadedService[],
   imagePorts: ImagePorts,

@@ -14,9 +14,9 @@ export type FileKind = 'compose' | EnvFormat | 'sops' | 'other'
 
 /** The files of a project as Compose reads them. */
 export interface ReadFiles {
-  /** Null if the files cannot be parsed. */
+  /** The parsed Compose project; null if its Compose files cannot be parsed. */
   readonly loaded: LoadedProject | null
-  /** By the path in the bundle. */
+  /** Whether each file is a Compose file, an env file or something else, by its path in the bundle. */
   readonly kinds: ReadonlyMap<string, FileKind>
 }
 

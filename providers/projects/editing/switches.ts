@@ -87,7 +87,8 @@ export function unwrittenIn(roots: readonly Tree[], inForce: OwnKey): Unwritten 
 }
 
 /**
- * Returns edited Compose files with the protection that they would take back, although the edit has not removed its lines.
+ * Adds lines for a standby, confirmed writes or backups that are in force but are not written in the edited Compose files, as after a rollback
+ * to older files. A deploy of those files would otherwise turn them off, although the user has deleted no line.
  * @param before the merged files before the edit
  * @throws ProjectError `PRJ_REFUSED`
  */

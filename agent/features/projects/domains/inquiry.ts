@@ -14,7 +14,7 @@ import { advice, longOptionOf, setting } from '../../../../providers/projects/sp
 import { servesHost } from '../../../../providers/projects/spec/routes/own-labels.ts'
 import { applyRouting } from '../../../../providers/projects/spec/routes/routed-files.ts'
 import { portlessFronts } from '../../../../providers/projects/spec/routes/web-ports.ts'
-import type { DomainWish } from '../../../../providers/projects/spec/settings/domain.ts'
+import type { DomainSpec } from '../../../../providers/projects/spec/settings/domain.ts'
 import type { ProjectSettings } from '../../../../providers/projects/spec/settings/project-settings.ts'
 import { compareText } from '../../../../runtime/text.ts'
 import { analyseFiles } from '../compose/reading.ts'
@@ -101,7 +101,7 @@ async function routeDomains(
       !leaveToLabels(spec, services, remarks),
   )
   if (unlabelled.length === 0) noteRepublished(before, plain.shape, remarks)
-  const isNamed = ({ name, port }: DomainWish): boolean =>
+  const isNamed = ({ name, port }: DomainSpec): boolean =>
     port !== undefined || kept.some((each) => each.name === name)
   const images = unlabelled.every(isNamed) ? [] : portlessFronts(services).map(({ image }) => image)
   const held = await context.heldImages(images, context.signal)
@@ -159,7 +159,7 @@ async function routeDomains(
 }
 
 /** Adds a note and returns true if the user's own Traefik labels already route a domain that was given without a service or port. */
-function leaveToLabels(spec: DomainWish, services: readonly LoadedService[], remarks: Remarks): boolean {
+function leaveToLabels(spec: DomainSpec, services: readonly LoadedService[], remarks: Remarks): boolean {
   const routing = services.find((each) => servesHost(each, spec.name))
   if (routing === undefined || (spec.service ?? spec.port) !== undefined) return false
   remarks.note(routing.where, `your labels route ${spec.name}, and decide about its HTTPS`, '', {
@@ -174,8 +174,8 @@ function domainsAfter(
   before: Routing | undefined,
   { domains, removedDomains = [], unpublish }: ProjectSettings,
   remarks: Remarks,
-): readonly DomainWish[] {
-  const specs = new Map<string, DomainWish>(before?.domains.map(({ name }) => [name, { name }]))
+): readonly DomainSpec[] {
+  const specs = new Map<string, DomainSpec>(before?.domains.map(({ name }) => [name, { name }]))
   // Removing a domain that the project does not have is no error, because a script may repeat its command.
   for (const name of removedDomains.filter((each) => each !== 'all'))
     if (!specs.delete(name))

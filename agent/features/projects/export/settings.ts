@@ -6,7 +6,7 @@ import type { Project } from '../../../../providers/projects/model/project.ts'
 import { routingOf, without } from '../../../../providers/projects/model/record.ts'
 import type { DomainRoute } from '../../../../providers/projects/model/routing.ts'
 import type { LoadedService } from '../../../../providers/projects/spec/load.ts'
-import type { DomainWish } from '../../../../providers/projects/spec/settings/domain.ts'
+import type { DomainSpec } from '../../../../providers/projects/spec/settings/domain.ts'
 import { STORED_DUMP } from '../../../../providers/projects/spec/settings/dumps.ts'
 import { settingsOfRecord } from '../../../../providers/projects/spec/settings/project-settings.ts'
 import type { ValuesIn } from '../../../../providers/projects/spec/settings/reader.ts'
@@ -84,9 +84,9 @@ function placementOf(group: ServiceValues, general: ServiceValues): ServiceValue
 }
 
 /** Returns the shortest form of a domain that leads to the same service and port on a new cluster, which knows only the Compose files. */
-function shortestDomain(route: DomainRoute, written: readonly LoadedService[]): DomainWish {
+function shortestDomain(route: DomainRoute, written: readonly LoadedService[]): DomainSpec {
   const { name, service, port } = route
-  const leadsThere = (spec: DomainWish): boolean =>
+  const leadsThere = (spec: DomainSpec): boolean =>
     isDeepStrictEqual(resolveDomain(spec, undefined, written), route)
   return [{ name }, { name, service }].find(leadsThere) ?? { name, service, port }
 }

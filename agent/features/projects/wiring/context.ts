@@ -18,6 +18,11 @@ import { SavedGuards } from '../domains/saved-guards.ts'
 import { addApiRoutes } from '../routes/routes.ts'
 import { runLoop } from './on-demand.ts'
 
+/*
+ * Each file of this folder builds one part of projects from the agent's `Host`, and `../part.ts` calls them. This file builds the
+ * `ProjectsContext` for the API. The files named `own-…` build what works on this host's own Docker and disks.
+ */
+
 const labelsModule = onFirstUse<typeof import('../domains/guard-labels.ts')>(
   import.meta,
   '../domains/guard-labels.ts',

@@ -8,7 +8,7 @@ import { deleteSnapshot } from '../../../features/projects/cli/procedures/delete
 import { findGroup } from '../../../features/projects/cli/procedures/groups.ts'
 import { move } from '../../../features/projects/cli/procedures/move.ts'
 import { restore } from '../../../features/projects/cli/procedures/restore.ts'
-import type { RestoreWish } from '../../../features/projects/cli/procedures/restore-choice.ts'
+import type { RestoreSpec } from '../../../features/projects/cli/procedures/restore-choice.ts'
 import { rollBackWithData } from '../../../features/projects/cli/procedures/snapshots.ts'
 import { takeOver } from '../../../features/projects/cli/procedures/takeover.ts'
 import { describeEnd } from '../../../features/projects/cli/watching/ending.ts'
@@ -50,7 +50,7 @@ export function changeQuestion(
 }
 
 /** @param address `PROJECT` or `PROJECT/SERVICE` */
-export function restoreQuestion(api: Api, address: string, wish: RestoreWish): Question {
+export function restoreQuestion(api: Api, address: string, wish: RestoreSpec): Question {
   return changeQuestion(api, [`Restore ${address}`, 'Restore'], async (agent, user) => {
     const name = address.includes('/') ? await findGroup(agent, user, address, 'main') : address
     return restore(agent, user, { address, name }, wish)

@@ -4,8 +4,8 @@ import { fieldOf, itemsOf } from '../../../compose/values.ts'
 import type { LoadedProject } from '../load.ts'
 import type { Remarks } from '../remark.ts'
 import { SCHEDULE_KEYS } from '../schedules.ts'
-import type { DomainWish } from './domain.ts'
-import { type DumpWish, pairedDumps } from './dumps.ts'
+import type { DomainSpec } from './domain.ts'
+import { type DumpSpec, pairedDumps } from './dumps.ts'
 import type { TimeOfDay } from './kinds.ts'
 import { type Declared, type DeclaredIn, SettingsReader } from './reader.ts'
 import {
@@ -25,7 +25,7 @@ export type DeclaredServices = Readonly<Record<string, DeclaredIn<typeof SERVICE
 /** The settings under `x-constellation.deploy`. An omitted setting is absent, and each time of day has its time zone filled in. */
 export interface DeclaredDeploy extends Omit<DeclaredIn<typeof DEPLOY_SETTINGS>, 'domains'> {
   readonly where: string
-  readonly domains?: Declared<readonly Declared<DomainWish>[]>
+  readonly domains?: Declared<readonly Declared<DomainSpec>[]>
   /** The backup settings; absent if the Compose files name no backup target. */
   readonly backup?: DeclaredBackup
   readonly services: DeclaredServices
@@ -37,7 +37,7 @@ export interface DeclaredBackup {
   readonly targets: readonly DeclaredTarget[]
   readonly at?: Declared<Required<TimeOfDay>>
   readonly exclude?: Declared<readonly string[]>
-  readonly dumps?: Declared<readonly DumpWish[]>
+  readonly dumps?: Declared<readonly DumpSpec[]>
 }
 
 /** One backup target under `x-constellation.deploy.backup`, with its settings. */
@@ -94,8 +94,8 @@ function withoutAnyHost<Lines extends DeclaredServices[string]>(lines: Lines): L
   return lines.standby?.value === 'any' ? { ...lines, standby: { ...lines.standby, value: true } } : lines
 }
 
-function domainsOf(reader: SettingsReader, list: Tree): readonly Declared<DomainWish>[] {
-  const domains = new Map<string, Declared<DomainWish>>()
+function domainsOf(reader: SettingsReader, list: Tree): readonly Declared<DomainSpec>[] {
+  const domains = new Map<string, Declared<DomainSpec>>()
   for (const item of itemsOf(list)) {
     const value = reader.value(DEPLOY_SETTINGS.domains, item, { name: 'deploy' })
     if (value === undefined) continue

@@ -4,7 +4,7 @@ import { lookalikeIn } from '../../../../runtime/documents/typography.ts'
 import { HOST_NAME_CHARS_MAX, isHostLabel } from '../../../../runtime/host-name.ts'
 
 /** A domain as a user requests it. An omitted service or port is inferred from the Compose files. */
-export interface DomainWish {
+export interface DomainSpec {
   /** The domain name, in lower case and ASCII (Punycode). */
   readonly name: string
   readonly service?: string
@@ -14,7 +14,7 @@ export interface DomainWish {
 const ONLY_LETTERS = 'a host name has only letters, digits, hyphens and dots'
 
 /** Parses a domain: `NAME`, `NAME=SERVICE`, `NAME=PORT` or `NAME=SERVICE:PORT`; NAME may be a URL. Returns advice as a string if invalid. */
-export function parseDomain(text: string): DomainWish | string {
+export function parseDomain(text: string): DomainSpec | string {
   const [written = '', ...rest] = text.trim().split('=')
   const bare = written.replace(/^https?:\/\//i, '').replace(/\.?\/?$/, '')
   if (/[/?#]/.test(bare)) return 'leave out the path; routing by path needs Traefik labels'

@@ -2,7 +2,7 @@
 export type ServicePairs = readonly (readonly [service: string, value: string])[]
 
 /** A database dump that a user requests for a project's backups. */
-export interface DumpWish {
+export interface DumpSpec {
   readonly service: string
   /** How to dump the database: the name of a built-in recipe, such as `postgres`, or a command. */
   readonly spec: string
@@ -13,7 +13,7 @@ export interface DumpWish {
 export const STORED_DUMP = 'stored'
 
 /** Pairs each database dump with the next load command given for its service. Returns null if a load command is left over. */
-export function pairedDumps(dumps: ServicePairs, loads: ServicePairs): DumpWish[] | null {
+export function pairedDumps(dumps: ServicePairs, loads: ServicePairs): DumpSpec[] | null {
   const unused = [...loads]
   const paired = dumps.map(([service, spec]) => {
     const index = unused.findIndex(([each]) => each === service)

@@ -10,7 +10,7 @@ import { parseRanges } from '../../model/ports/ranges.ts'
 import type { HostSelector, Placement } from '../../model/project.ts'
 import type { Standby } from '../../model/standby.ts'
 import { tidy } from '../mounts.ts'
-import { type DomainWish, parseDomain } from './domain.ts'
+import { type DomainSpec, parseDomain } from './domain.ts'
 import { readWindow } from './window.ts'
 
 /** A setting's value in the form in which it is written to a YAML file. */
@@ -75,7 +75,7 @@ export const SWITCH: Kind<boolean> = {
   schema: { anyOf: [{ type: 'boolean' }, matching(YES_OR_NO)] },
 }
 
-export const DOMAIN: Kind<DomainWish> = {
+export const DOMAIN: Kind<DomainSpec> = {
   parse: (text) =>
     text.includes(',')
       ? bad('Write a list, such as [a.example.com, b.example.com].')

@@ -19,6 +19,11 @@ import { applyDeclaredBackup } from './policy.ts'
 import { backupNotes, retentionLosses } from './remarks.ts'
 import { type ExaminedTarget, examineTarget } from './targets.ts'
 
+/*
+ * The backups that a Compose file declares under `x-constellation.deploy.backup`. This file plans the change of the backup policy:
+ * `targets.ts` examines each target, `policy.ts` builds the new policy, and `changes.ts` and `remarks.ts` say in the plan what differs.
+ */
+
 const NOTHING: DeclaredBackupsPlan = { settings: [], losses: [], notes: [], refusals: [], operations: [] }
 
 /** Works out how the backup settings in a project's Compose file change its backup policy. It writes nothing, and returns refusals in the plan. */

@@ -23,21 +23,21 @@ import type { BackupSubject } from './subject.ts'
 import { projectSubject } from './subject.ts'
 
 /** The backup options that apply only to projects, and not to the backup of the cluster itself, as fields of an API request. */
-export interface ProjectBackupWishes {
+export interface ProjectBackupRequest {
   readonly verifies?: boolean | undefined
   readonly verifyEvery?: BackupPolicyOptions['every']
   readonly dumps?: BackupPolicyRequest['dumps']
   readonly excludes?: PolicyChange['excludes']
 }
 
-type Change = Omit<PolicyChange, 'dumps'> & Pick<ProjectBackupWishes, 'dumps'>
+type Change = Omit<PolicyChange, 'dumps'> & Pick<ProjectBackupRequest, 'dumps'>
 
 /** Runs a `backup` command: changes the backup policy if the options say so, and watches the backup or verification that is requested. */
 export async function runBackup(
   io: CliIo,
   subject: BackupSubject,
   options: BackupPolicyOptions,
-  { verifies = false, verifyEvery, dumps, excludes }: ProjectBackupWishes = {},
+  { verifies = false, verifyEvery, dumps, excludes }: ProjectBackupRequest = {},
 ): Promise<void> {
   const [api, to] = await connectWithTarget(io, options, 'to')
   if (options.takeOver && to === undefined) throw usageError('--take-over needs --to TARGET')
@@ -175,7 +175,7 @@ export function runProjectBackup(io: CliIo, name: string, options: ProjectBackup
   })
 }
 
-function dumpsOf({ stop, dump, load = [] }: ProjectBackupOptions): ProjectBackupWishes['dumps'] {
+function dumpsOf({ stop, dump, load = [] }: ProjectBackupOptions): ProjectBackupRequest['dumps'] {
   const dumps = pairedDumps(dump ?? [], load)
   if (dumps === null) throw usageError('each --load needs a --dump for the same service')
   return stop === true ? [] : dump && dumps

@@ -1,7 +1,7 @@
 /* The flags of `deploy` for the entries of `DEPLOY_SETTINGS`. An entry with a `flag` gets its flag without a change here. */
 
 import { Option } from 'commander'
-import type { DomainWish } from '../../../../../providers/projects/spec/settings/domain.ts'
+import type { DomainSpec } from '../../../../../providers/projects/spec/settings/domain.ts'
 import { parseDomain } from '../../../../../providers/projects/spec/settings/domain.ts'
 import type { ProjectSettings } from '../../../../../providers/projects/spec/settings/project-settings.ts'
 import {
@@ -77,7 +77,7 @@ export function settingsOfFlags(options: SettingFlags): ProjectSettings {
   return {
     ...project,
     standby: standbySetting(options.standby, options.standbyOn?.get('')),
-    domains: options.domain?.map((text) => parseDomain(text) as DomainWish),
+    domains: options.domain?.map((text) => parseDomain(text) as DomainSpec),
     removedDomains: options.removeDomain,
     ungroup: options.ungroup,
     services,

@@ -8,7 +8,7 @@ import { call, pathOf, refusalOf } from '../calls.ts'
 import { usageError } from '../errors.ts'
 
 /** What the user wants to have restored, and where. Without `id` and `atMs` it is the newest backup. */
-export interface RestoreWish {
+export interface RestoreSpec {
   /** Of a backup or a snapshot. */
   readonly id?: string | undefined
   /** The point in time to restore, in milliseconds since 1970. */
@@ -35,7 +35,7 @@ export async function chooseRestore(
   api: AgentApi,
   user: User,
   name: string,
-  wish: RestoreWish,
+  wish: RestoreSpec,
 ): Promise<RestoreChoice> {
   const { id, atMs, from, on, as, kit } = wish
   const needsBackup = (from ?? on ?? as ?? kit) !== undefined

@@ -8,7 +8,7 @@ import type { BegunChange } from '../watching/follow.ts'
 import { goalAfter, type WatchGoal } from '../watching/goals.ts'
 import { thenConfirming } from '../watching/standby-goal.ts'
 import type { NamedGroup } from './groups.ts'
-import { chooseRestore, type RestoreWish } from './restore-choice.ts'
+import { chooseRestore, type RestoreSpec } from './restore-choice.ts'
 import { restoreSnapshot } from './snapshots.ts'
 
 /**
@@ -20,7 +20,7 @@ export async function restore(
   api: AgentApi,
   user: User,
   { address, name: record }: NamedGroup,
-  wish: RestoreWish,
+  wish: RestoreSpec,
   onAgreed?: () => Promise<void>,
 ): Promise<BegunChange> {
   const [name = '', service] = address.split('/')

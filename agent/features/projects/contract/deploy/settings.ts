@@ -5,7 +5,7 @@
 
 import { refused } from '../../../../../providers/projects/model/errors.ts'
 import { printable } from '../../../../../providers/projects/spec/remark.ts'
-import { type DomainWish, parseDomain } from '../../../../../providers/projects/spec/settings/domain.ts'
+import { type DomainSpec, parseDomain } from '../../../../../providers/projects/spec/settings/domain.ts'
 import { BadValue, DOMAIN } from '../../../../../providers/projects/spec/settings/kinds.ts'
 import {
   type ProjectSettings,
@@ -114,7 +114,7 @@ export function standbySetting(
   return on ?? isWanted
 }
 
-function readDomain(text: string): DomainWish {
+function readDomain(text: string): DomainSpec {
   const domain = parseDomain(text)
   if (typeof domain === 'string') throw badRequest(`the domain "${printable(text)}" is wrong; ${domain}`)
   return domain

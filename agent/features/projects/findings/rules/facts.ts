@@ -5,6 +5,8 @@ import type { ProjectStatus } from '../../../../../providers/projects/schedule/s
 import type { Finding } from '../../../../findings/finding.ts'
 import { type FindingDraft, findingAbout } from '../../cluster/named-findings.ts'
 
+/* The pure rules that turn the records of a project into findings, one file for each topic. This file has their input, and `../project-findings.ts` applies them. */
+
 /**
  * The input of each health rule about one project. A rule may quote a host's status report or a project's files only in the
  * `detail` of its finding, because `agent/findings/readers.ts` keeps that field from those who may not read projects.

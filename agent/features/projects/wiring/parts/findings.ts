@@ -18,6 +18,8 @@ import { finding } from '../../contract/finding-codes.ts'
 import { isExpected } from '../../findings/rules/expected.ts'
 import type { ProjectsOptions } from '../../settings.ts'
 
+/* Each file of this folder connects one feature of projects, such as jobs or logs, to the agent. This file registers the sources of findings. */
+
 const innerMountsModule = onFirstUse<typeof import('../../findings/inner-mounts.ts')>(
   import.meta,
   '../../findings/inner-mounts.ts',
