@@ -205,7 +205,8 @@ export class Play {
     if (printed.isDone) this.report(...(await this.#claims.judgeDone(project, words, printed.text)))
     if (ended.isDone)
       await visitor.keepOut(project, [...guardsAddedBy(words, spec), ...loginsKeptIn(project, printed.text)])
-    if (ended.isDone && isDeploy && spec) visitor.retirePasswords(project, spec)
+    const mayReturn = printed.text.includes('brings back the former definition')
+    if (ended.isDone && isDeploy && spec && !mayReturn) visitor.retirePasswords(project, spec)
     const isInterrupted = ended.isDone && interruption !== undefined
     if (isInterrupted) await interruption()
     const result = { ...ended, isDone: ended.isDone && !isInterrupted }

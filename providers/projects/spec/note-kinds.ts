@@ -41,6 +41,7 @@ export const NOTE_KINDS = {
   'foreign-container': 'once',
   'former-cluster': 'data',
   'found-data': 'data',
+  'guard-not-kept': 'always',
   'health-interval': 'once',
   'host-network': 'once',
   'host-variable': 'once',

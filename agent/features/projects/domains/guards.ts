@@ -22,6 +22,7 @@ import type { GuardedRoute } from '../../../../providers/traefik/logins/guarded-
 import type { ProjectsContext } from '../cluster/context.ts'
 import type { DeployLoss } from '../contract/deploy/plan.ts'
 import type { DeployInquiry } from '../planning/inquiry.ts'
+import { ifUnreadable } from '../planning/notes.ts'
 import type { DeployStep, InquiryContext } from '../planning/step.ts'
 import { containerNamesOf } from './container-names.ts'
 import { keepsDefinitions } from './kept-guards.ts'
@@ -87,7 +88,38 @@ async function inquireGuards(
     }))
   }
   const distinct = new Map(losses.flatMap(described).map((each) => [each.message, each]))
-  return { analysis: { ...analysis, shape }, guards: { before, after, losses: [...distinct.values()] } }
+  const unkept = isKept ? [] : await changedGuardsOf(context, name, loaded, judge)
+  const notes = unkept.map((guard) => ({
+    where: '',
+    kind: 'guard-not-kept' as const,
+    remedy: 'upgrade all members, and then deploy again',
+    message: `a member runs a release before 0.9.0, so a rollback or a failure of this version brings back the former definition of the middleware "${guard}"`,
+  }))
+  return {
+    analysis: { ...analysis, shape, notes: [...analysis.notes, ...notes] },
+    guards: { before, after, losses: [...distinct.values()] },
+  }
+}
+
+/** Returns the names of the access middlewares that the new files define differently than the running version, as with a new password. */
+async function changedGuardsOf(
+  { store }: GuardsContext,
+  name: string,
+  loaded: LoadedProject,
+  judge: GuardJudge,
+): Promise<readonly string[]> {
+  const old = store.projects.values.get(name)
+  const running = old && versionOf(old, old.current)
+  const bundle = running && store.bundle(running.bundle)
+  const former =
+    running && bundle && (await loadBundle(bundle, name, running.shape).catch(ifUnreadable(null)))
+  if (!running || !former) return []
+  const before = await guardDefinitionsOf(applyRouting(former, running.shape), judge)
+  return (await guardDefinitionsOf(loaded, judge))
+    .filter(({ key, digests }) =>
+      before.some((each) => each.key === key && each.digests.join() !== digests.join()),
+    )
+    .map(guardNameOf)
 }
 
 /** Adds the protected routes and access middlewares to the stored summary of a version from before 0.9.0; returns it as is if it lacks none. */
