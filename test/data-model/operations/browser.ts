@@ -112,7 +112,7 @@ async function expectRefusal(play: Play, project: Project, former: Spec): Promis
 
 /** Follows the advice of the refusal. The checkout must be accepted as it is, and keep the data. */
 async function deployCheckout(play: Play, project: Project, spec: Spec): Promise<void> {
-  const folder = `/root/edited-${project.name}-${play.model.nextMarker()}`
+  const folder = `/home/admin/edited-${project.name}-${play.model.nextMarker()}`
   const desk = play.cluster.host(project.desk)
   const request = () =>
     play.shell(

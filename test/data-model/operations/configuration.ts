@@ -33,6 +33,10 @@ export const CONFIGURATION = {
       // Releases before 0.8.0 have neither `--verbose` nor these edits.
       if (!project.deployed || !project.mustRun || cluster.hasFullDisk || !cluster.hasVerboseDeploy)
         return false
+      // A service group without data would adopt the folder, which would then be the live one.
+      const local = project.deployed.mounts.filter(({ isDisposable }) => !isDisposable)
+      if (!project.deployed.setting && !local.some(({ service }) => service === 'db'))
+        if (local.length === 0 || (await play.watch.detail(project))?.groups) return false
       // A checkout replaces the product's link. A real folder may be the live one, as after plain Compose.
       if (!(await play.shell(desk, `rm -f ${folder}; mkdir ${folder}`)).isDone) return false
       await edit(play, project, how)

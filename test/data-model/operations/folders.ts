@@ -187,7 +187,8 @@ async function tryCopy(play: Play, project: Project): Promise<void> {
   for (const { store, dir } of (await containersOn(desk, [name])).flatMap(mountedIn)) {
     const marker = writeByHand(play, dir)
     // The copy runs another image. Through a link of the user's own it then shares the data, as a second program may.
-    const path = onHost(desk, `${folderOf(project)}/${store}`)
+    const { source } = foldersOf(project).find((each) => each.store === store) ?? {}
+    const path = onHost(desk, `${folderOf(project)}/${(source?.kind === 'folder' && source.dir) || store}`)
     const isUsersLink =
       lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() && readlinkSync(path).includes('-linked-')
     if (isUsersLink && result.text.includes('and both share them')) rmSync(`${dir}/${marker}`)
