@@ -13,7 +13,7 @@ import type { ProjectMarks } from '../marks/marks.ts'
 import { type DataLocations, groupsOf, homeOf, liesIn, pathsOf, usualPlace, volumeLabels } from '../places.ts'
 import { syncDisks } from '../storage/file-systems.ts'
 import { BLOCKER_LABEL } from '../storage/storage.ts'
-import { createBound, dropBlocker, nowhereOf } from '../storage/volumes.ts'
+import { createBound, dropBlocker, isBound, nowhereOf } from '../storage/volumes.ts'
 import { inspectDisk } from '../usage/owners.ts'
 import { belongsOn } from './leftovers.ts'
 import { helperOf } from './renaming.ts'
@@ -57,10 +57,13 @@ export async function blockNames(
   const { name, homes } = project
   const { blocked, kept, shown, used } = marks
   if (project.move !== null) return
-  if (blocked && homeOf(project, node) !== undefined) {
-    await deleteBlockers(host, name, signal)
-    return host.marks.erase(name, 'blocked', signal)
-  }
+  const home = homeOf(project, node)
+  if (blocked && home !== undefined)
+    return freeNames(host, name, signal, async (place) => {
+      const isOther = 'volume' in place && !liesIn(place, home.places)
+      const found = isOther ? await storage.volume(place.volume, signal) : null
+      return found !== null && !isBound(found)
+    })
   const wasBlocked = (place: DataPlace): boolean =>
     liesIn(place, blocked?.places) ||
     (!liesIn(place, shown?.places) &&
@@ -113,14 +116,25 @@ export async function blockNames(
  * Deletes the placeholder volumes and symlinks that kept plain Compose from starting a project (`blockNames`), once the project is
  * removed. Names that somebody has used meanwhile stay in the marker file, so that the listing of the project's data still shows them.
  */
-export async function freeBlockedNames(host: DataHost, project: string, signal: AbortSignal): Promise<void> {
-  const { storage, marks } = host
+export function freeBlockedNames(host: DataHost, project: string, signal: AbortSignal): Promise<void> {
+  return freeNames(host, project, signal, (place) => host.storage.has(place, signal))
+}
+
+/** Deletes the placeholders of a project, and leaves in the marker file only the names for which `hasOtherData` holds. */
+async function freeNames(
+  host: DataHost,
+  project: string,
+  signal: AbortSignal,
+  hasOtherData: (place: DataPlace) => Promise<boolean>,
+): Promise<void> {
+  const { marks } = host
   const blocked = await deleteBlockers(host, project, signal)
   if (blocked === null) return
   const used = []
-  for (const entry of Object.entries(blocked)) if (await storage.has(entry[1], signal)) used.push(entry)
+  for (const entry of Object.entries(blocked)) if (await hasOtherData(entry[1])) used.push(entry)
   if (used.length === 0) await marks.erase(project, 'blocked', signal)
-  else await marks.write(project, 'blocked', { places: Object.fromEntries(used) }, signal)
+  else if (used.length < Object.keys(blocked).length)
+    await marks.write(project, 'blocked', { places: Object.fromEntries(used) }, signal)
 }
 
 /** Deletes the blocker volumes and symlinks that the `blocked` marker file lists, and returns all that it lists; null if there is no such file. */
