@@ -104,7 +104,10 @@ function contentsAfter(
     const name = source?.kind === 'folder' ? (source.dir ?? store.id) : `${store.id}[xy]*`
     if (keys.some((key) => new RegExp(`[:/-]${name}(/|$)`).test(key))) {
       const held = heldBetween(store, atMs - slackMs, atMs + slackMs)
-      return [store.id, held.length > 0 ? held : [store.history[0]?.markers ?? '']]
+      const known = held.length > 0 ? held : [store.history[0]?.markers ?? '']
+      // No service has shown what an earlier restore has brought into a stopped project, so the history lacks that.
+      const isUnseen = !project.mustRun && atMs + slackMs >= (store.history.at(-1)?.atMs ?? 0)
+      return [store.id, isUnseen ? either(known, store.possible) : known]
     }
     // A later store that no service mounts is left only in the snapshot of the replaced data (standby.md, "Snapshots").
     return [store.id, source === undefined ? either(store.possible, ['']) : store.possible]

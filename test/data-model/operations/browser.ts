@@ -10,6 +10,7 @@ import type {
 } from '../../../agent/features/projects/contract/editing.ts'
 import { SERVICE_SOCKET } from '../../../agent/process/service-socket.ts'
 import { composeFile, folderOf, type Spec } from '../compose.ts'
+import { foldersOf } from '../meddling.ts'
 import type { Project } from '../model.ts'
 import { onHost } from '../observe.ts'
 import { type ProjectOperation, when } from '../operation.ts'
@@ -120,6 +121,8 @@ async function deployCheckout(play: Play, project: Project, spec: Spec): Promise
       `constellation projects checkout ${project.name} ${folder}; constellation deploy ${folder} --verbose`,
     )
   const { isRefused, text } = await play.change(project, 'deploy a checkout', { spec, request })
+  // The folders beside the former Compose file no longer follow the data.
+  for (const { store } of foldersOf(project)) project.meddledNames.add(`${desk.name} ${store}`)
   if (isRefused)
     play.report(
       violation('browser', 'checkout', `the checkout of ${project.name} is refused: ${text.trim()}`),
