@@ -5,6 +5,7 @@ import type { DataSurvey } from '../../../../providers/projects/data/survey/surv
 import { areOverlapping, splitKey } from '../../../../providers/projects/model/data-keys.ts'
 import type { DataPlace, Home, Placement } from '../../../../providers/projects/model/project.ts'
 import { without } from '../../../../providers/projects/model/record.ts'
+import { pathBelow } from '../../../../providers/projects/spec/mounts.ts'
 import type { DeployInquiry } from '../planning/inquiry.ts'
 
 /**
@@ -38,10 +39,11 @@ export function withoutCheckout(
   return { ...survey, homes: withoutThem(homes), ...(refilled && { refilled: withoutThem(refilled) }) }
 }
 
-/** Tells whether the data that were found for a mount lie in this deploy's folder, and not in another copy of that folder. */
+/** Tells whether the data that were found for a mount lie within this deploy's folder. A request says nothing about the files of any other. */
 function isBeside(folder: string, key: string, place: DataPlace): boolean {
   const { kind, rest } = splitKey(key)
-  return kind === 'folder' && 'path' in place && place.path === posix.resolve(folder, rest)
+  const path = posix.resolve(folder, rest)
+  return kind === 'folder' && 'path' in place && place.path === path && pathBelow(folder, path) !== null
 }
 
 /** Tells whether a folder beside the Compose file is empty, or holds only configuration files that the deploy has sent along. */

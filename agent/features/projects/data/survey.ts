@@ -52,7 +52,8 @@ export async function surveyData(
     return (shape.byHost?.data ?? []).map(({ key }) => [keyOn(key, shape, values), key])
   })
   return {
-    ...withoutCheckout(survey, request, on, context.node),
+    // A request names its folders as they are written, so it cannot tell whether one is empty whose path differs by host.
+    ...(keys.length > 0 ? survey : withoutCheckout(survey, request, on, context.node)),
     ...(keys.length > 0 && { writtenKeys: Object.fromEntries(keys) }),
     silent: [...new Set([...survey.silent, ...unasked])].sort(),
   }

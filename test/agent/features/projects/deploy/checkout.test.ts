@@ -37,6 +37,8 @@ t.test('a folder that may hold data stays in the survey', async (t) => {
     { folder: '/srv/copy-of-shop' },
   ])
     t.same(hostsWithData({ pool: IN_POOL }, request), ['n1'], JSON.stringify(request))
+  const homes = [{ node: 'n1', places: { 'folder:../data': { path: '/srv/data' } } }]
+  t.same(hostsWithData({ homes, pool: homes[0] }), ['n1'], 'a request lists no folder outside the project')
 })
 
 t.test('without a pool, only an unused folder on a host that the project avoids is a checkout', async (t) => {
