@@ -3,7 +3,7 @@
 import { shellQuote } from '../../../runtime/shell-quote.ts'
 import { CLUSTER_POLICY } from '../model/backups/policy.ts'
 import { type Cluster, zoneOf } from '../schedule/cluster.ts'
-import { deployCommandOf, lostFolderText } from '../schedule/following.ts'
+import { deployCommandOf } from '../schedule/following.ts'
 import { savedGroupsOf, upHostsOf } from './tasks.ts'
 
 /** Advice for the user on changing a project's backup targets: what to do, and the command that does it. */
@@ -24,7 +24,7 @@ export function adviseOnTargets(policy: string, change: TargetChange, cluster: C
     main?.declared === undefined
       ? { text, command: `${backupCommandOf(policy)} ${flag}`, isDeploy: false }
       : {
-          text: `${text}: ${edit} \`backup:\` in the file (${main.declared.where})${lostFolderText(main, cluster)}`,
+          text: `${text}: ${edit} \`backup:\` in the file (${main.declared.where})`,
           command: deployCommandOf(main, []),
           isDeploy: true,
         }

@@ -9,7 +9,7 @@ import type { Project } from '../model/project.ts'
 import { isOnAll, newestShapeOf } from '../model/record.ts'
 import type { Cluster } from '../schedule/cluster.ts'
 import { candidates } from '../schedule/eligibility.ts'
-import { deployCommandOf, lostFolderText } from '../schedule/following.ts'
+import { deployCommandOf } from '../schedule/following.ts'
 import { standbyCandidates } from '../schedule/standby/choosing.ts'
 import { reasonsToExclude } from '../schedule/standby/poolable.ts'
 import { applyStandbySpec } from '../schedule/standby/spec.ts'
@@ -135,12 +135,9 @@ export function placedService(record: Project): string | undefined {
 function byDeploy(text: string, record: Project, settings: readonly Advice[], cluster: Cluster): Remedy {
   const [main = record] = groupsOf(projectOf(record), cluster.projects)
   if (main.declared === undefined)
-    return {
-      text: text + lostFolderText(main, cluster),
-      command: deployCommandOf(main, flagWords(fixesOf(...settings))),
-    }
+    return { text, command: deployCommandOf(main, flagWords(fixesOf(...settings))) }
   return {
-    text: `${text}: write ${textFor(main, joinAdvice(settings, ' and '))} in the file (${main.declared.where})${lostFolderText(main, cluster)}`,
+    text: `${text}: write ${textFor(main, joinAdvice(settings, ' and '))} in the file (${main.declared.where})`,
     command: deployCommandOf(main, []),
   }
 }

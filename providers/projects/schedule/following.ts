@@ -5,7 +5,6 @@ import type { FollowedSource, HandledRevision } from '../model/followed-source.t
 import type { Project } from '../model/project.ts'
 import { isRemoved, versionOf, without } from '../model/record.ts'
 import { liveCheckOf } from '../model/route-check.ts'
-import { type Cluster, nodeOf } from './cluster.ts'
 import { isSameContent, type VersionContent } from './versions.ts'
 
 /* Pure functions for a project that follows a source: when to deploy the source's current revision, and how to record the result. */
@@ -134,14 +133,6 @@ export function deployCommandOf(
     : [folder]
   const words = [...files, '--name', partOf ?? name, ...flags]
   return `sudo constellation deploy ${words.map(shellQuote).join(' ')}`
-}
-
-/** Returns a clause that names the command which writes a project's files again, if all hosts from which it was deployed are down; otherwise "". */
-export function lostFolderText({ name, follows, folders = {} }: Project, cluster: Cluster): string {
-  const hosts = Object.keys(folders)
-  return follows || hosts.length === 0 || hosts.some((host) => nodeOf(cluster, host)?.isAlive)
-    ? ''
-    : `, after \`sudo constellation projects checkout ${name} FOLDER\` has written its files`
 }
 
 const ROLLOUT = { preparing: 'is being prepared', updating: 'rolls out', waiting: 'waits to be promoted' }

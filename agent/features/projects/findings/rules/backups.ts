@@ -227,8 +227,16 @@ function besideData(
 }
 
 function newTargetText(policy: string, avoided: string, cluster: Cluster): string {
-  const { text, command } = adviseOnTargets(policy, { avoid: [avoided] }, cluster)
-  return `${text}: \`${command}\``
+  const { text, command, isDeploy } = adviseOnTargets(policy, { avoid: [avoided] }, cluster)
+  const checkout = `, after \`sudo constellation projects checkout ${policy} FOLDER\` has written its files`
+  return `${text}${isDeploy && isFolderLost(policy, cluster) ? checkout : ''}: \`${command}\``
+}
+
+/** Tells whether all hosts from whose folders a project was deployed are down. */
+function isFolderLost(project: string, cluster: Cluster): boolean {
+  const { follows, folders = {} } = cluster.projects.find(({ name }) => name === project) ?? {}
+  const hosts = Object.keys(folders)
+  return !follows && hosts.length > 0 && !hosts.some((host) => nodeOf(cluster, host)?.isAlive)
 }
 
 /** Reports a project that was restored from a backup, and has had no schedule for new backups since. */
