@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { adviceOf } from '../../../runtime/errors.ts'
 import { finding, isFinding, ok } from '../../findings/finding.ts'
 import type { Examination } from '../../findings/findings.ts'
@@ -6,8 +7,18 @@ import type { ApiClient } from '../api-client.ts'
 import { record, records } from '../client-command.ts'
 import type { CliIo } from '../io.ts'
 
-/** Has the agent examine the cluster. @throws CliError if no agent answers */
+/** A leader that hands over leaves the cluster without one for a moment, which is over within this time. */
+const HANDOVER_MS = 500
+
+/** Has the agent examine the cluster, and once more if that has met an election. @throws CliError if no agent answers */
 export async function askAgent(client: ApiClient): Promise<Examination> {
+  const first = await examine(client)
+  if (!first.findings.some(({ code }) => code === 'no-leader')) return first
+  await sleep(HANDOVER_MS)
+  return examine(client)
+}
+
+async function examine(client: ApiClient): Promise<Examination> {
   // An agent that hangs shows here, long before the time for its probes is over.
   const ready = await client.send('/readyz', { timeoutMs: 5000 })
   const stranger = client.notAnAgent()

@@ -80,3 +80,16 @@ t.test('the voters spread over the zones, and outlive the zone that has founded 
     t.match(await c.must('kv get after'), 'written')
   })
 })
+
+t.test('`status` reports no failure while the leader hands over', async (t) => {
+  await simulate(async (world) => {
+    const [n1, n2] = await foundCluster(world)
+    await shows(n1, 'status', /all well/)
+    const { leader } = await n1.api<{ leader: string }>('status')
+    const transfer = sleep(10).then(() => n1.must(`raft transfer ${leader === n1.name ? n2.name : n1.name}`))
+    const asked = Array.from({ length: 60 }, (_, at) => sleep(at / 2).then(() => n1.run('status')))
+    const verdicts = (await Promise.all(asked)).map(({ out }) => out.trim().split('\n').at(-1))
+    await transfer
+    t.strictSame([...new Set(verdicts)], ['status: all well'])
+  })
+})
