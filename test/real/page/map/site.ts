@@ -189,6 +189,12 @@ export async function mapSite(
       dumps: [],
       excludes: [],
     })
+    // A backup from before the first deploy would be that of a former project of this name.
+    const [record, at] = [server.record(name), new Date(Date.now() - 72 * HOUR_MS).toISOString()]
+    await write(store.prefixes.projects + name, {
+      ...record,
+      versions: record.versions.map((each) => ({ ...each, at })),
+    })
     const ran = (hours: number) => {
       const endedMs = Date.now() - hours * HOUR_MS
       const last = { isOk: true, text: 'done', node, startedMs: endedMs, endedMs }
