@@ -4,8 +4,3 @@ import { ProjectError } from '../model/errors.ts'
 export function noData(message: string): ProjectError {
   return new ProjectError('PRJ_NO_DATA', message)
 }
-
-/** Creates the error for an operation that is refused. Trying it again would not help. */
-export function refusal(message: string): ProjectError {
-  return new ProjectError('PRJ_REFUSED', message)
-}

@@ -48,7 +48,7 @@ export function busyWith(activity: Activity, project: Project): ProjectError {
     return busy(`"${project.name}" ${operationText(move)}; wait for that${way}`)
   }
   const { to, step } = project.rollout as Rollout
-  const [version, end] = [`version ${to} of "${name}"`, advice`${command`projects rollback ${name}`}`]
+  const [version, end] = [`version ${to} of "${name}"`, command`projects rollback ${name}`]
   if (step === 'waiting')
     return busy(`${version} waits for \`sudo constellation projects promote ${name}\` or ${end}`)
   if (step === 'rolling-back') return busy(`${version} is being rolled back; try again in a moment`)

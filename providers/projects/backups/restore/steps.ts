@@ -8,7 +8,6 @@ import { abridged } from '../../../../runtime/text.ts'
 import { ResticError } from '../../../restic/errors.ts'
 import type { ResticPart, TransferListener } from '../../../restic/repository.ts'
 import { requireMovablePlaces } from '../../data/checks/immovable.ts'
-import { refusal } from '../../data/errors.ts'
 import type { RestoreMark } from '../../data/marks/marks.ts'
 import { roomCheckOf } from '../../data/move/room.ts'
 import { namesRemark } from '../../data/names/arrival.ts'
@@ -18,7 +17,7 @@ import { noteExclusions } from '../../data/settle/notes.ts'
 import { type PoolMoveAttempt, progressOf } from '../../data/standby/attempt.ts'
 import type { MoveProgress, MoveSteps } from '../../data/transfer/steps.ts'
 import { requirePoolUnused, requireUnused } from '../../data/usage/users.ts'
-import { ProjectError } from '../../model/errors.ts'
+import { ProjectError, refused } from '../../model/errors.ts'
 import { groupsOf, projectOf } from '../../model/groups.ts'
 import { isPooled, type PooledProject } from '../../model/pooled.ts'
 import { divideRange, overlaps, type PublishedRange, sizeOf } from '../../model/ports/ranges.ts'
@@ -52,7 +51,7 @@ export function restoreSteps(attempt: RestoreAttempt): MoveSteps {
           error instanceof ResticError
             ? !['RESTIC_FAILED', 'RESTIC_INCOMPLETE'].includes(error.code)
             : error instanceof ProjectError
-        throw isFinal ? refusal(error.message) : error
+        throw isFinal ? refused(error.message) : error
       }),
     copy: () => offer(attempt),
   }
@@ -138,7 +137,7 @@ async function prepare(attempt: RestoreAttempt): Promise<MoveProgress> {
 async function offer(attempt: RestoreAttempt): Promise<MoveProgress> {
   const { host, pending, project, move, backup, signal } = attempt
   const mark = await pending.find(move.id, signal)
-  if (mark?.state !== 'ready') throw refusal(`the restored data have gone from ${host.node}`)
+  if (mark?.state !== 'ready') throw refused(`the restored data have gone from ${host.node}`)
   const former = backup.replaces
     ? `; it replaces ${backup.replaces.text}, which \`constellation projects data ${projectOf(project)}\` lists`
     : ''
@@ -184,7 +183,7 @@ function poolAttemptOf({ host, project, move, tell, signal }: RestoreAttempt): P
 async function requireFreePorts({ host, project }: RestoreAttempt, version: Version): Promise<void> {
   const groups = groupsOf(projectOf(project), host.store.projects.values.values())
   const taken = await host.runner.whichPortIsTaken(project.name, newPortsOf(version, host.node, groups))
-  if (taken !== null) throw refusal(`${host.node} could not start it: ${taken}`)
+  if (taken !== null) throw refused(`${host.node} could not start it: ${taken}`)
 }
 
 /** Refuses to replace data that something else uses, such as another container or a file server, which would lose its writes. */

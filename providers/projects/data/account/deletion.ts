@@ -1,5 +1,5 @@
+import { refused } from '../../model/errors.ts'
 import { recordOn } from '../../model/record.ts'
-import { refusal } from '../errors.ts'
 import type { PoolHost } from '../host/data-host.ts'
 import { accountPlaceText } from '../place-text.ts'
 import { placeId } from '../places.ts'
@@ -46,7 +46,7 @@ export async function deleteReplaced(
     )
     if (entry === undefined) return null
     const { place, keptBecause, otherBecause } = entry
-    const stays = (why: string) => refusal(`${accountPlaceText(place)} stays, since ${why}`)
+    const stays = (why: string) => refused(`${accountPlaceText(place)} stays, since ${why}`)
     if (keptBecause !== null) throw stays(keptBecause)
     if (otherBecause !== undefined && !mayBeOther) throw stays(otherBecause)
     if ('pool' in place) return place

@@ -3,10 +3,9 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
-import { ProjectError } from '../../model/errors.ts'
+import { ProjectError, refused } from '../../model/errors.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import { byAge, historyIn, type PoolSnapshot, snapshotName, snapshotsIn } from '../../model/snapshots.ts'
-import { refusal } from '../errors.ts'
 import type { HostTrash, PoolHost } from '../host/data-host.ts'
 import type { ProjectMarks, UsedMark } from '../marks/marks.ts'
 import type { AccountPlace } from '../place-text.ts'
@@ -45,7 +44,7 @@ export function recoverEntry(
     const { group, from } = entry
     const record = host.records?.projects.values.get(group)
     if (record?.wanted === 'removed-with-data')
-      throw refusal(
+      throw refused(
         `the data of "${project}" are still being deleted; wait for that, or end it with \`sudo constellation projects remove ${project}\``,
       )
     await requireUnmounted(host, entry, signal)
@@ -121,7 +120,7 @@ async function recoverPlace(
   const role = (await isFree(host, from, id, signal)) ? roleUnderName(entry, record, marks) : null
   const place = role === null ? besideOf(host, entry) : from
   const taken = (): Error =>
-    refusal(`${placeText(place)} exists on ${host.node}, and is not overwritten; put it aside, and try again`)
+    refused(`${placeText(place)} exists on ${host.node}, and is not overwritten; put it aside, and try again`)
   if (role === null && !(await isFree(host, place, id, signal))) throw taken()
   // The marker files are written before the data leave the trash, so that `projects data` lists the data at every moment.
   const places = Object.fromEntries(keys.map((key) => [key, place]))
@@ -169,7 +168,7 @@ function recoverSnapshot(pool: ProjectPool, entry: TrashEntry, signal: AbortSign
     const [former] = snapshotsIn('pool' in from ? [from.snapshot ?? ''] : [])
     const snapshot = former && recoveredSnapshotName(former, pool.snapshots, pool.host.now().wallMs)
     if (!snapshot)
-      throw refusal(
+      throw refused(
         `${id} stays in the trash, since the pool has that snapshot again, or would thin it at once; copy its files from ${JSON.stringify(path)} on ${pool.host.node}`,
       )
     await pool.renameSnapshot(posix.basename(path), snapshot, signal)

@@ -3,8 +3,8 @@
 import { readOrEmpty } from '../../../../runtime/read.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { findImmovable, type Immovable, immovableText, parseMounts } from '../../../host-files/immovable.ts'
+import { refused } from '../../model/errors.ts'
 import type { DataPlace } from '../../model/project.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import { placeText } from '../place-text.ts'
 import { isPlainVolume } from '../places.ts'
@@ -50,7 +50,7 @@ export async function requireMovablePlaces(
   for (const [index, found] of (await findImmovablePlaces(host, places, signal)).entries()) {
     const place = places[index] as DataPlace
     const text = found && (await outcome(found, place))
-    if (found && text) throw refusal(`${placeText(place)} on ${host.node} ${immovableText(found)}, ${text}`)
+    if (found && text) throw refused(`${placeText(place)} on ${host.node} ${immovableText(found)}, ${text}`)
   }
 }
 

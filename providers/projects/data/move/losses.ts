@@ -4,9 +4,9 @@ import { messageOf } from '../../../../runtime/errors.ts'
 import { containerKind } from '../../../../runtime/host-kind.ts'
 import { shorten } from '../../../../runtime/text.ts'
 import { itemText } from '../../model/data-keys.ts'
+import { refused } from '../../model/errors.ts'
 import type { Move } from '../../model/project.ts'
 import { PROPERTIES, type Property } from '../copy-contract.ts'
-import { refusal } from '../errors.ts'
 import type { Example } from '../transfer/helper/file-metadata.ts'
 import { HelperFailure } from '../transfer/wire.ts'
 
@@ -33,7 +33,7 @@ export function requireAccepted(move: Move, losses: readonly Example[], why: str
   const grave = unacceptedLosses(move, losses)
   if (grave.length === 0) return
   const reason = grave.every(({ property }) => property === 'unreadable') ? '' : `: ${shorten(why, 300)}`
-  throw refusal(`the copy would lack ${lossText(grave)}${reason}. ${ADVICE}`)
+  throw refused(`the copy would lack ${lossText(grave)}${reason}. ${ADVICE}`)
 }
 
 /** Describes for users what a move cannot copy, such as ACLs, with one example file for each kind of loss. */
@@ -60,7 +60,7 @@ export async function runSurvey(
   const found = await collectExamples(survey)
   if (!(found instanceof HelperFailure)) return found
   if (move.acceptsLoss || move.undoes) return null
-  throw refusal(
+  throw refused(
     `the copy might lack ${GRAVE.map((each) => PROPERTIES[each]).join(', ')}, since the data cannot be examined (${shorten(found.message, 300)}). ${ADVICE}`,
   )
 }
@@ -87,7 +87,7 @@ export async function collectExamples(
 export function refuseUnstorable(error: unknown, node: string): void {
   const [complaint] = UNSTORABLE.exec(messageOf(error)) ?? []
   if (complaint === undefined || containerKind() !== 'unprivileged') return
-  throw refusal(
+  throw refused(
     `${node} is an unprivileged container, which has neither device files nor the owners beyond its range of ids (${shorten(complaint, 200)}). Change that file, or choose another host`,
   )
 }

@@ -1,7 +1,7 @@
 import { unlessStatus } from '../../../docker/engine/refusals.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { itemText, splitKey } from '../../model/data-keys.ts'
-import { ProjectError } from '../../model/errors.ts'
+import { ProjectError, refused } from '../../model/errors.ts'
 import { LABELS } from '../../model/labels.ts'
 import type { Move, Project } from '../../model/project.ts'
 import { pathBelow } from '../../spec/mounts.ts'
@@ -9,7 +9,6 @@ import { demandNoNewerBackup } from '../checks/backups.ts'
 import { requireMovableLinks } from '../checks/nested-links.ts'
 import { demandCurrent, demandMounted, demandPresent } from '../checks/presence.ts'
 import { demandSameVolumes } from '../checks/volume-markers.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import { demandSameFolders } from '../identity/stamps.ts'
 import { holds, homeOf, pickPlaces, placeList } from '../places.ts'
@@ -40,7 +39,7 @@ export async function listMovedItems(
   const local = items.filter(({ scope }) => scope === 'local')
   const ofDriver = local.find(({ volume }) => volume?.hasDriver)
   if (ofDriver !== undefined)
-    throw refusal(
+    throw refused(
       `${itemText(ofDriver.key)} has a driver or driver_opts, so it cannot be copied. If all hosts reach its data, list it in x-constellation.shared`,
     )
   // The marker files are read besides the project's record, which learns of a new volume or folder only a moment after this host has created it.

@@ -1,8 +1,8 @@
 import { sizeText } from '../../../../runtime/text.ts'
+import { refused } from '../../model/errors.ts'
 import type { DataPlace } from '../../model/project.ts'
 import { TRASH_HINT } from '../../model/trash.ts'
 import { pathBelow } from '../../spec/mounts.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import { placeText } from '../place-text.ts'
 import { mountPointOf, mountPoints, roomAt } from '../storage/file-systems.ts'
@@ -48,7 +48,7 @@ export async function roomCheckOf(
       const sum = (needed.get(room.device) ?? RESERVE_BYTES) + bytes
       needed.set(room.device, sum)
       if (sum > room.bytes)
-        throw refusal(
+        throw refused(
           `${node} has ${sizeText(room.bytes)} free for ${placeText(place)}, and needs at least ${sizeText(sum)}. Make room there: ${TRASH_HINT}`,
         )
     }

@@ -7,11 +7,11 @@ import { fieldsOf } from '../../../../runtime/json.ts'
 import { digestOf } from '../../../../runtime/tar.ts'
 import { resultOf } from '../../../helpers/exchange.ts'
 import { splitKey } from '../../model/data-keys.ts'
+import { refused } from '../../model/errors.ts'
 import type { Move, Project } from '../../model/project.ts'
 import type { ProjectStore } from '../../model/store.ts'
 import { TRASH_HINT } from '../../model/trash.ts'
 import { immovableRemedy, requireMovablePlaces } from '../checks/immovable.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import { buildLeftMark } from '../names/departure.ts'
 import { placeText } from '../place-text.ts'
@@ -135,9 +135,9 @@ export class MoveSource {
       return null
     }
     const part = parts.find(({ key }) => key === request.key)
-    if (part === undefined) throw refusal('the move has no such data')
+    if (part === undefined) throw refused('the move has no such data')
     if ('volume' in part.place && !(await storage.has(part.place, signal)))
-      throw refusal(`${placeText(part.place, part.key)} has gone from ${this.#host.node}`)
+      throw refused(`${placeText(part.place, part.key)} has gone from ${this.#host.node}`)
     if (request.kind === 'digest') return storage.read(part.place, topOf(part), signal, digestOf)
     return storage.read(part.place, topOf(part), signal, async (tar) => {
       for await (const chunk of tar) await wire.write(FRAMES.data, chunk)
@@ -154,7 +154,7 @@ export class MoveSource {
         .finally(() => marks.erase(project, 'probe', signal))
         .catch((error) => {
           if (!/no space left|quota exceeded/i.test(messageOf(error))) throw error
-          throw refusal(
+          throw refused(
             `the disk with ${JSON.stringify(dataDir())} on ${node} is full, and a move must write a note there; free a megabyte, and move again (${TRASH_HINT})`,
           )
         })
@@ -178,7 +178,7 @@ export class MoveSource {
     const steps = isLive({ kind }) ? ['preparing', 'stopping', 'copying'] : ['copying']
     const isOurs = move?.id === id && move?.from === this.#host.node && move.to === this.#with.nameOf(from)
     if (!project || !move || !isOurs || !steps.includes(move.step))
-      throw refusal(`${this.#host.node} knows of no such move`)
+      throw refused(`${this.#host.node} knows of no such move`)
     return { project, move }
   }
 
@@ -240,5 +240,5 @@ export async function demandDocker(
     host.node === to
       ? 'Choose another host'
       : `Stop the project, copy its data yourself, and run: sudo constellation projects move ${project} ${to} --existing`
-  throw refusal(`${host.node} runs Podman, and data can be moved only between hosts with Docker. ${remedy}`)
+  throw refused(`${host.node} runs Podman, and data can be moved only between hosts with Docker. ${remedy}`)
 }

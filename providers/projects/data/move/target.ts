@@ -4,9 +4,9 @@ import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { digestOf } from '../../../../runtime/tar.ts'
 import { shorten, sizeText } from '../../../../runtime/text.ts'
 import { itemText } from '../../model/data-keys.ts'
+import { refused } from '../../model/errors.ts'
 import type { DataPlace, Move, Project } from '../../model/project.ts'
 import { demandMounted } from '../checks/presence.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import type { CopyMark, NameSwap, ProjectMarks } from '../marks/marks.ts'
 import { namesRemark, planArrival, unblock } from '../names/arrival.ts'
@@ -247,18 +247,18 @@ export class MoveTarget implements MoveSteps {
     for (const { part, place } of outer) {
       const found = contentOf(place)
       if ('volume' in place) {
-        if (found !== 'missing') throw refusal(`${node} has ${placeText(place)} already`)
+        if (found !== 'missing') throw refused(`${node} has ${placeText(place)} already`)
         continue
       }
       demandMounted(this.#host, this.#project.name, place.path, marks)
       if (found === 'missing' || (found === 'empty' && !part.isFile)) continue
       const [user] = await usersOf(this.#host, this.#project.name, [place], this.#signal)
       if (user !== undefined)
-        throw refusal(
+        throw refused(
           `${placeText(place)} on ${node} is not empty, and ${userText(user)} uses it. Choose another host. If both hosts see the same files there, ` +
             'list it in x-constellation.shared. If a recovery has separated the two projects, add --rejoin',
         )
-      throw refusal(
+      throw refused(
         `${placeText(place)} on ${node} is not empty, and a move overwrites nothing. If both hosts see the same files there, list it in ` +
           `x-constellation.shared. Otherwise put it aside there: sudo mv ${shellQuote(place.path)} ${shellQuote(`${place.path}.old`)}`,
       )
@@ -307,7 +307,7 @@ export class MoveTarget implements MoveSteps {
     const { storage, node } = this.#host
     this.#tell('comparing', `comparing ${itemText(part.key)}`)
     if ('volume' in place && !(await storage.has(place, this.#signal)))
-      throw refusal(`${placeText(place)} has gone from ${node}`)
+      throw refused(`${placeText(place)} has gone from ${node}`)
     const both = [
       this.#source.ask('digest', { key: part.key }),
       storage.read(place, topOf(part), this.#signal, digestOf),
@@ -316,7 +316,7 @@ export class MoveTarget implements MoveSteps {
     await Promise.allSettled(both)
     const [theirs, ours] = await Promise.all(both)
     if (theirs !== ours)
-      throw refusal(
+      throw refused(
         `the copy of ${itemText(part.key)} differs from the original. Something writes to it, or ${node} cannot keep its owners, modes or links`,
       )
   }

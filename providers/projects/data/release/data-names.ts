@@ -1,9 +1,9 @@
 import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { splitKey } from '../../model/data-keys.ts'
+import { refused } from '../../model/errors.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import type { Release } from '../../model/release.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import { buildUsedMark, type NameSwap, type ProjectMarks } from '../marks/marks.ts'
 import { folderLinksOf } from '../names/folder-links.ts'
@@ -64,7 +64,7 @@ async function planBeside(
   const taken = Object.entries(names).find(([key]) => !planned.some((swap) => swap.key === key))
   if (taken !== undefined) {
     if (linked.length > 0) await helperOf(host).run('linkNames', [linked, folder], signal)
-    throw refusal(
+    throw refused(
       `${placeText(taken[1])} on ${host.node} has other data, or something else uses it; move those aside, or choose another folder`,
     )
   }

@@ -5,13 +5,13 @@ import { abridged } from '../../../../runtime/text.ts'
 import { ComposeError } from '../../../compose/errors.ts'
 import { COMPOSE_LABELS } from '../../../docker/labels/compose-labels.ts'
 import { splitKey } from '../../model/data-keys.ts'
+import { refused } from '../../model/errors.ts'
 import { projectOf } from '../../model/groups.ts'
 import { LABELS } from '../../model/labels.ts'
 import type { Project } from '../../model/project.ts'
 import type { NewFiles } from '../../model/release.ts'
 import type { Bundle } from '../../model/version.ts'
 import { isSystemPath, pathBelow } from '../../spec/mounts.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import { type DataLocations, withoutEnd } from '../places.ts'
 import type { Storage } from '../storage/storage.ts'
@@ -63,7 +63,7 @@ export async function chooseFolder(
     const isGuess = folder === cwd && given === undefined && !known.includes(folder)
     const other = await otherProjectIn(host, question, folder, signal)
     if (other !== null && (folder === given || folder === own))
-      throw refusal(
+      throw refused(
         `"${folder}" on ${host.node} is the folder of the project "${other}"; name an empty folder`,
       )
     if (other !== null || !(await host.storage.has(composeFile(folder), signal))) continue
@@ -89,13 +89,13 @@ async function withFiles(
   const comparison = await compareFolder(name, bundle, folder, readerAt(storage, folder, signal)).catch(
     (error) => {
       if (!(error instanceof ComposeError)) throw error
-      throw refusal(
+      throw refused(
         `the files in "${folder}" on ${node} cannot be read (${error.discreet}). Correct them, or ${way}`,
       )
     },
   )
   if (comparison.lostMounts.length > 0)
-    throw refusal(
+    throw refused(
       `the files in "${folder}" on ${node} differ from version ${current} in ${abridged(comparison.lostMounts, 3)}, so plain Compose could start without data. Deploy those files first, or ${way}`,
     )
   return { folder, comparison }
@@ -109,7 +109,7 @@ async function withoutFiles(
   signal: AbortSignal,
 ): Promise<FolderChoice> {
   const refuse = (why: string) =>
-    refusal(`"${folder}" on ${node} ${why}; name the project's folder, or an empty one`)
+    refused(`"${folder}" on ${node} ${why}; name the project's folder, or an empty one`)
   const content = await storage.look(folder, signal)
   if (content === 'file') throw refuse('is a file')
   if (content === 'filled' && !mayBeFilled)

@@ -2,6 +2,7 @@ import { posix } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { abridged } from '../../../../runtime/text.ts'
 import { splitKey } from '../../model/data-keys.ts'
+import { refused } from '../../model/errors.ts'
 import { isPooled } from '../../model/pooled.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import { versionOf } from '../../model/record.ts'
@@ -10,7 +11,6 @@ import type { DataItem } from '../../model/version.ts'
 import { OF_THE_USER } from '../../spec/environment.ts'
 import { requireMovablePlaces } from '../checks/immovable.ts'
 import { demandPresent } from '../checks/presence.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import type { NameSwap, ProjectMarks } from '../marks/marks.ts'
 import { planSwaps } from '../names/planning.ts'
@@ -133,7 +133,7 @@ async function requireFreeName(
     if (link && link.resolved === data?.resolved) return
   }
   await requireUnused(host, record.name, [name], 'replace', signal)
-  throw refusal(
+  throw refused(
     `${placeText(name)} on ${host.node} has data that are not the project's, and Compose would use them; move them aside${'path' in name ? ', or name another folder' : ''}`,
   )
 }
@@ -149,7 +149,7 @@ export async function requireNoPlainRun(
   )
   if (running.length === 0) return
   const names = running.map(({ Names }) => Names[0]?.slice(1)).join(' ')
-  throw refusal(
+  throw refused(
     `plain Compose runs containers of "${project}" on ${node}; stop them there with: docker stop ${names}`,
   )
 }

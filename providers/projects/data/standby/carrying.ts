@@ -4,13 +4,13 @@
  */
 
 import { posix } from 'node:path'
+import { refused } from '../../model/errors.ts'
 import type { PooledProject } from '../../model/pooled.ts'
 import type { DataPlace } from '../../model/project.ts'
 import type { DataItem } from '../../model/version.ts'
 import { pathBelow } from '../../spec/mounts.ts'
 import { canContinue, originsOf } from '../changes/origins.ts'
 import { poolOutcome, requireMovablePlaces } from '../checks/immovable.ts'
-import { refusal } from '../errors.ts'
 import { demandRest } from '../move/parts.ts'
 import { placeList } from '../places.ts'
 import type { WriterReplacement } from '../runner-data.ts'
@@ -127,5 +127,5 @@ async function requireUnwritten(
     (user) => user.project !== project || (user.kind === 'container' && user.isRunning),
   )
   const why = refusalFor(others, 'take-away', host.node)
-  if (why !== null) throw refusal(why)
+  if (why !== null) throw refused(why)
 }

@@ -4,11 +4,11 @@ import { compareText, sizeText } from '../../../../runtime/text.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import type { CopyRequest } from '../../../pools/pool.ts'
 import { itemText } from '../../model/data-keys.ts'
+import { refused } from '../../model/errors.ts'
 import { epochOf } from '../../model/pooled.ts'
 import type { DataPlace } from '../../model/project.ts'
 import { poolOutcome, requireMovablePlaces } from '../checks/immovable.ts'
 import { demandMounted } from '../checks/presence.ts'
-import { refusal } from '../errors.ts'
 import type { CopyMark } from '../marks/marks.ts'
 import { demandRest, listMovedItems } from '../move/parts.ts'
 import { demandRoom } from '../move/room.ts'
@@ -58,7 +58,7 @@ export function convertIntoPool(attempt: PoolMoveAttempt): MoveSteps {
     if (isFinal) noteLastPass(host, project.name, move)
     else await noteSources(host, project.name, move, placeList(copies), signal)
     await pool.alone(signal, async () => {
-      if (pool.newestEpoch > 0) throw refusal(`the pool on ${host.node} has newer data already`)
+      if (pool.newestEpoch > 0) throw refused(`the pool on ${host.node} has newer data already`)
       await createStaging(pool, copies, signal)
     })
     await fillStaging(attempt, copies, isFinal)
@@ -197,7 +197,7 @@ async function demandFree(
     if ('volume' in place) continue
     demandMounted(host, project.name, place.path, marks)
     if (['missing', 'empty'].includes(await host.storage.look(place.path, signal))) continue
-    throw refusal(
+    throw refused(
       `${placeText(place)} on ${host.node} is not empty, and is not overwritten. Put it aside there: sudo mv ${shellQuote(place.path)} ${shellQuote(`${place.path}.old`)}`,
     )
   }

@@ -5,9 +5,9 @@ import { pause } from '../../../../runtime/wait.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import { hasKeptCopy } from '../../model/divergence.ts'
 import type { ProjectError } from '../../model/errors.ts'
+import { refused } from '../../model/errors.ts'
 import { dataHolderOf, epochOf, type PooledProject } from '../../model/pooled.ts'
 import { historyIn, type PoolSnapshot, snapshotsIn } from '../../model/snapshots.ts'
-import { refusal } from '../errors.ts'
 import type { Wire } from '../transfer/wire.ts'
 import type { HolderSockets } from './holder-sockets.ts'
 import { keepCopy, newestCopyIn } from './newer-data.ts'
@@ -197,7 +197,7 @@ export class PoolReceiver {
 }
 
 function newerThanHolder(node: string): ProjectError {
-  return refusal(`${node} has newer data than the holder`)
+  return refused(`${node} has newer data than the holder`)
 }
 
 /** Tells whether a replica's newest snapshot is one that the primary host never made. A primary before 0.9.0 shows that by sending from a different parent. */

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
 import { PoolError } from '../../../pools/errors.ts'
 import type { RoundKind } from '../../../pools/pool.ts'
-import { ProjectError } from '../../model/errors.ts'
+import { ProjectError, refused } from '../../model/errors.ts'
 import {
   continuedSnapshotOf,
   dataHolderOf,
@@ -15,7 +15,6 @@ import type { Project } from '../../model/project.ts'
 import { type PoolSnapshot, snapshotsIn } from '../../model/snapshots.ts'
 import { ROUND_MS } from '../../model/standby.ts'
 import { TRASH_HINT } from '../../model/trash.ts'
-import { refusal } from '../errors.ts'
 import type { Wire } from '../transfer/wire.ts'
 import { requirePoolUnused } from '../usage/users.ts'
 import type { Cycles } from './cycles.ts'
@@ -136,7 +135,7 @@ function refusalOf(
   name: string,
 ): SnapshotOffer {
   if (keepsCopy) return { name, parent: null, usedBytes: 0, labelled: [], lacks: name }
-  throw refusal(`${replica} has newer data than the holder ${host.node}`)
+  throw refused(`${replica} has newer data than the holder ${host.node}`)
 }
 
 function agreedRecord({ pool, project }: Holder, replica: string, request: SnapshotRequest): PooledProject {

@@ -1,6 +1,6 @@
 import { itemsText } from '../../model/data-keys.ts'
+import { refused } from '../../model/errors.ts'
 import { epochOf } from '../../model/pooled.ts'
-import { refusal } from '../errors.ts'
 import type { MoveProgress, MoveSteps } from '../transfer/steps.ts'
 import { requirePoolUnused } from '../usage/users.ts'
 import { offerEpoch, type PoolMoveAttempt, progressOf } from './attempt.ts'
@@ -12,7 +12,7 @@ export function restoreSnapshot(attempt: PoolMoveAttempt): MoveSteps {
   const { pool } = keeper
   const wanted = (): string => {
     const found = pool.find(move.snapshot)
-    if (found === undefined) throw refusal(`${pool.host.node} no longer has the snapshot ${move.snapshot}`)
+    if (found === undefined) throw refused(`${pool.host.node} no longer has the snapshot ${move.snapshot}`)
     return found.name
   }
   const stage = async (isFinal: boolean): Promise<readonly LaterItem[]> => {

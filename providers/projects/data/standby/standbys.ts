@@ -16,14 +16,14 @@ import { fieldsOf } from '../../../../runtime/json.ts'
 import { Loop } from '../../../../runtime/loop.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { divergenceText } from '../../model/divergence.ts'
-import { NotYet, ProjectError } from '../../model/errors.ts'
+import { NotYet, ProjectError, refused } from '../../model/errors.ts'
 import { modeOf } from '../../model/mode.ts'
 import type { PoolMoveKind } from '../../model/operation.ts'
 import { dataHolderOf, epochOf, isPooled, type PooledProject } from '../../model/pooled.ts'
 import type { Project } from '../../model/project.ts'
 import type { PoolReport } from '../../model/standby.ts'
 import type { ProjectStore } from '../../model/store.ts'
-import { noData, refusal } from '../errors.ts'
+import { noData } from '../errors.ts'
 import type { PoolHost } from '../host/data-host.ts'
 import type { DataLocations } from '../places.ts'
 import { isDeletionConfirmed } from '../places.ts'
@@ -270,7 +270,7 @@ export class Standbys {
       const { pool, project } = keeper
       if (!pool.find(snapshot)) return
       if (!isPooled(project) || project.move !== null || neededIn(pool, project).has(snapshot))
-        throw refusal('that snapshot is needed for the next copy or for a move; try again later')
+        throw refused('that snapshot is needed for the next copy or for a move; try again later')
       await requireUnused(
         this.#host,
         name,

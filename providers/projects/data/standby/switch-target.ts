@@ -1,10 +1,10 @@
 import { sizeText } from '../../../../runtime/text.ts'
 import { lasting } from '../../../../runtime/words.ts'
+import { refused } from '../../model/errors.ts'
 import { lackText } from '../../model/lack-text.ts'
 import type { PoolMoveKind } from '../../model/operation.ts'
 import { epochOf, hasMissedRestore } from '../../model/pooled.ts'
 import { TAKEOVER_AGE_MS_MAX } from '../../model/standby.ts'
-import { refusal } from '../errors.ts'
 import type { MoveProgress, MoveSteps } from '../transfer/steps.ts'
 import { offerEpoch, type PoolMoveAttempt, progressOf } from './attempt.ts'
 import { convertIntoPool, convertOutOfPool } from './conversion.ts'
@@ -68,11 +68,11 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       )
     }
     const copy = pool.bestCopy(project)
-    if (copy === undefined) throw refusal(`${node} has no copy`)
+    if (copy === undefined) throw refused(`${node} has no copy`)
     const [ageMs, lacksMs] = [keeper.status?.ageMs ?? 0, keeper.status?.lacksMs]
     const [age, certainMs] = [lasting(ageMs), keeper.certainAgeMs]
     if (move.kind === 'takeover' && certainMs === null)
-      throw refusal(
+      throw refused(
         `${node} cannot tell how much its copy lacks, as after a power cut of both hosts or just after a restore; the copy is ${age} old`,
       )
     const isConfirmed = move.kind === 'takeover' && project.standby.writes === 'confirming'
@@ -81,7 +81,7 @@ export function takeover(attempt: PoolMoveAttempt): MoveSteps {
       !isConfirmed &&
       (certainMs ?? 0) - (move.quietMs ?? 0) > TAKEOVER_AGE_MS_MAX
     )
-      throw refusal(`the copy on ${node} is ${age} old`)
+      throw refused(`the copy on ${node} is ${age} old`)
     const undone = hasMissedRestore(project, copy.name) ? '; it is from before the last restore of data' : ''
     return offerEpoch(
       attempt,

@@ -14,7 +14,7 @@
 import { randomBytes } from 'node:crypto'
 import { posix } from 'node:path'
 import { TRASH_FOLDER, type TrashNote } from '../../../host-files/trash-note.ts'
-import { refusal } from '../errors.ts'
+import { refused } from '../../model/errors.ts'
 import type { DataHost, HostTrash } from '../host/data-host.ts'
 import type { UsedMark } from '../marks/marks.ts'
 import type { AccountPlace } from '../place-text.ts'
@@ -56,7 +56,7 @@ export async function trashOn({ trash }: DataHost, signal: AbortSignal): Promise
 /** Returns a host's trash for deleted project data. @throws ProjectError `PRJ_REFUSED` if the host has none */
 export async function requireTrash(host: DataHost, signal: AbortSignal): Promise<HostTrash> {
   const trash = await trashOn(host, signal)
-  if (trash === null) throw refusal(`that stays on ${host.node}, since ${NO_TRASH}`)
+  if (trash === null) throw refused(`that stays on ${host.node}, since ${NO_TRASH}`)
   return trash
 }
 

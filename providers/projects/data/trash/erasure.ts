@@ -2,7 +2,7 @@
 
 import { posix } from 'node:path'
 import { PoolError } from '../../../pools/errors.ts'
-import { refusal } from '../errors.ts'
+import { refused } from '../../model/errors.ts'
 import type { DataHost, PoolHost } from '../host/data-host.ts'
 import { overlapsWith, userText } from '../usage/users.ts'
 import { aloneWith, readTrash, requireTrash, type TrashEntry } from './entries.ts'
@@ -47,7 +47,7 @@ export async function requireUnmounted(
   signal: AbortSignal,
 ): Promise<void> {
   const user = (await overlapsWith(host, [{ path }], signal)).find(({ overlap }) => overlap !== 'above')
-  if (user !== undefined) throw refusal(`${id} stays in the trash, since ${userText(user)} uses it`)
+  if (user !== undefined) throw refused(`${id} stays in the trash, since ${userText(user)} uses it`)
 }
 
 async function erase(host: PoolHost, entry: TrashEntry, signal: AbortSignal): Promise<void> {

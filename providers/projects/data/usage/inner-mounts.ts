@@ -6,8 +6,8 @@
 import { readOrEmpty } from '../../../../runtime/read.ts'
 import { abridged } from '../../../../runtime/text.ts'
 import { parseMounts } from '../../../host-files/immovable.ts'
+import { refused } from '../../model/errors.ts'
 import type { Project } from '../../model/project.ts'
-import { refusal } from '../errors.ts'
 
 /** Matches a path in a btrfs pool's live subvolume, and captures the pool's name, the kind of data (folder, path, volume) and the rest. */
 const IN_POOL = /\/\.pools\/([^/]+)\/btrfs\/live-\d+\/(folders|paths|volumes)\/(.+)$/
@@ -31,7 +31,7 @@ export function innerMountsText(
 export function requireNoInnerMount({ standby }: Project, node: string): void {
   const names = standby === undefined ? null : innerMountsText(standby.pool)
   if (names !== null)
-    throw refusal(
+    throw refused(
       `another file system is mounted at ${names} on ${node}, and the project would go on without its files; unmount it first`,
     )
 }

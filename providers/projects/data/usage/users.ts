@@ -2,15 +2,16 @@
  * Finds out who else uses a place, so that nothing is moved or deleted under another project, a container or a backup repository. Begin at
  * `usersOf`. `uses.ts` lists the uses, `spellings.ts` follows links, `sharing.ts` reads only records, and `owners.ts` only the disk.
  */
+
 import { posix } from 'node:path'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { CLUSTER_POLICY } from '../../model/backups/policy.ts'
+import { refused } from '../../model/errors.ts'
 import { projectOf } from '../../model/groups.ts'
 import { epochOf, isPooled } from '../../model/pooled.ts'
 import type { DataPlace, Project } from '../../model/project.ts'
 import { isRemoved, recordOn } from '../../model/record.ts'
 import { pathBelow } from '../../spec/mounts.ts'
-import { refusal } from '../errors.ts'
 import type { DataHost } from '../host/data-host.ts'
 import { placesOfMark } from '../marks/marks.ts'
 import { placeText } from '../place-text.ts'
@@ -159,7 +160,7 @@ export async function requireUnused(
   signal: AbortSignal,
 ): Promise<void> {
   const why = refusalFor(await usersOf(host, project, places, signal), intent, host.node)
-  if (why !== null) throw refusal(why)
+  if (why !== null) throw refused(why)
 }
 
 /** Checks that nobody else uses the data in a project's btrfs pool on this host, and that nothing is mounted inside the pool. */
@@ -172,7 +173,7 @@ export async function requirePoolUnused(
   requireNoInnerMount(project, host.node)
   const places = Object.values(placesOn(project, host.node))
   const why = refusalFor(await usersOfData(host, project.name, places, signal), intent, host.node)
-  if (why !== null) throw refusal(why)
+  if (why !== null) throw refused(why)
 }
 
 /**
