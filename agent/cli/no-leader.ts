@@ -15,7 +15,7 @@ export function noLeaderForChange(listCommand: string): CliError {
     'CLI_FAILED',
     `the cluster has no leader, so it takes no changes. Once it has one, see with "constellation ${listCommand}" whether this change was still made`,
     {
-      remedy: `${QUORUM_REMEDY}. If one of only two hosts stays off, run \`sudo constellation projects takeover NAME\` on the other`,
+      remedy: `${QUORUM_REMEDY}. If one of only two hosts stays off, run \`sudo constellation projects takeover NAME\` on the other. If most hosts of a larger cluster are lost for good, see \`constellation raft recover --help\``,
     },
   )
 }

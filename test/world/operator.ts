@@ -123,7 +123,7 @@ export async function onTerminal(
   for (const stream of [process.stdout, process.stderr])
     Object.assign(stream, { isTTY: true }).on('data', (text) => {
       screen += text
-      if (/It is not shown|\[y\/n\]/i.test(text))
+      if (/It is not shown|\[y\/n\]|Type ".*" to go ahead/i.test(text))
         process.after(1, () => process.stdin.write(`${answers.shift()}\n`))
     })
   return [(await process.ended()).code, screen]

@@ -1,4 +1,5 @@
 import { shortName } from '../../../../providers/projects/model/data-keys.ts'
+import { lackText } from '../../../../providers/projects/model/lack-text.ts'
 import { dataName } from '../../../../providers/projects/model/version.ts'
 import { explanationOf } from '../../../../providers/projects/model/wording.ts'
 import { sizeText } from '../../../../runtime/text.ts'
@@ -148,9 +149,10 @@ function isReadySpare({ role, state }: RecordDetail['copies'][number]): boolean 
 
 function standbyLines({ standby }: RecordDetail): readonly string[] {
   if (standby === undefined) return []
-  const { state, text, ageMs, pauseMs, receivedBytes, space } = standby
+  const { state, text, holder, ageMs, lacksMs, pauseMs, receivedBytes, space } = standby
   const figures = [
-    ageMs !== null && `the copy is ${lasting(ageMs)} old`,
+    ageMs !== null &&
+      `the copy ${lacksMs === undefined ? `is ${lasting(ageMs)} old` : lackText({ ageMs, lacksMs }, holder)}`,
     state === 'filling' && receivedBytes !== null && `${sizeText(receivedBytes)} have arrived`,
     pauseMs !== null && `the last snapshot paused the project for ${lasting(pauseMs)}`,
   ].filter(Boolean)

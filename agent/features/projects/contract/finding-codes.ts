@@ -242,7 +242,7 @@ const CODES = {
     check: 'projects',
     severity: 'warn',
     meaning:
-      'A host had writes that it had not sent to the standby before a takeover. They are kept in a snapshot until you delete it, and are never merged. After an automatic takeover with `--confirm-writes`, they are writes that were not covered or never answered.',
+      'A host has writes that it had not sent to the standby before a takeover, or that a restore has left out. They are kept in a snapshot until you delete it, and are never merged. After an automatic takeover with `--confirm-writes`, they are writes that were not covered or never answered.',
     remedy: ({ group, host }: Names) =>
       advice`Look for files that you miss in the folder that ${command`projects snapshots ${group}`} shows, and then delete the snapshot with that command's \`--delete ID\`. To replace the present data with it, run ${command`projects move ${group} ${host}`} and then ${command`projects restore ${group} --backup ID`}.`,
   },

@@ -176,7 +176,10 @@ function whyNeeded(
   // A deploy is refused while it finds the same volumes and folders both in a btrfs pool and outside, so the user is allowed to delete the pool.
   const isContested = record === undefined && 'pool' in place && isAlsoOutsidePools(found, current)
   if (state === 'live' && !isContested) return 'it has the current data'
-  if (state === 'standby' && !isContested) return 'it is the copy for a takeover'
+  if (state === 'standby' && !isContested)
+    return record?.standby && record.standby.node !== node && record.move === null
+      ? 'its host deletes it by itself, once the standby is current and it has no snapshot to keep'
+      : 'it is the copy for a takeover'
   if (state === 'incoming') return 'a move or a restore is writing it'
   if (record && (record.move !== null || record.rollout !== null || isRemoved(record)))
     return 'a change of the project is under way, which may go back to it'

@@ -168,10 +168,11 @@ function isFenced(project: PooledProject): boolean {
 export function copyText(project: PooledProject, cluster: Cluster): string {
   const { node } = project.standby
   const { copiedAtMs = null, currentEpoch = null } = poolReportOf(project, node, cluster) ?? {}
+  // A report cannot be renewed without a quorum, so one that calls the copy current does not prove its age.
   if (copiedAtMs === null)
     return currentEpoch === null
       ? `${node} has no copy`
-      : `the copy on ${node} is less than half a minute old`
+      : `the copy on ${node} was current at its last report`
   const [holder, ageMs] = [dataHolderOf(project), Math.max(0, cluster.nowMs - copiedAtMs)]
   const silentMs = cluster.silentMsOf?.(holder)
   return silentMs === undefined || silentMs > ageMs

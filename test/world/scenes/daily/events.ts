@@ -2,9 +2,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import t, { type Test } from 'tap'
+import type { DataAccount } from '../../../../agent/features/projects/contract/account.ts'
+import type { Finding } from '../../../../agent/findings/finding.ts'
 import { until } from '../../../until.ts'
 import { foundCluster, type Server } from '../../cluster.ts'
-import { commandsIn, shows, systemctl, told } from '../../operator.ts'
+import { commandsIn, onTerminal, shows, systemctl, told } from '../../operator.ts'
 import { app, Project } from '../../project.ts'
 import { simulate } from '../../simulate.ts'
 import { Ledger } from '../standby/ledger.ts'
@@ -152,5 +154,46 @@ t.test('a project that waits for its takeover says how little its copy lacks', a
     await sleep(60_000)
     t.match((await told(n2, 'project-takeover-waits')).seen, LOSS)
     t.match((await told(n2, 'project-backup-same-host')).remedy, 'projects checkout other FOLDER')
+  })
+})
+
+t.test('without a quorum, an old report does not make the copy seem young', async (t) => {
+  await withMiniflux(2, async ({ servers: [n1, n2] }) => {
+    n1.host.powerOff()
+    await sleep(120_000)
+    const { out } = await n2.run('projects miniflux')
+    t.match(out, /Standby: +waiting: the copy on n2 was current at its last report/)
+    t.match(out, LOSS)
+  })
+})
+
+t.test('a change without a quorum is told the way on if most hosts are lost', async (t) => {
+  await withMiniflux(3, async ({ servers: [n1, n2, n3] }) => {
+    for (const { host } of [n1, n2]) host.powerOff()
+    await sleep(60_000)
+    t.match(await n3.run('projects stop miniflux'), { code: 1, err: /`constellation raft recover --help`/ })
+  })
+})
+
+t.test('writes that two hosts keep after a restore are not said to be on one alone', async (t) => {
+  await withMiniflux(3, async (project) => {
+    const [n1] = project.servers
+    await n1.must('projects backup miniflux --to n3 --yes')
+    await project.addRow()
+    await sleep(30_000)
+    await n1.must('projects restore miniflux --on n3 --yes')
+    await sleep(60_000)
+    const { findings } = await n1.api<{ findings: Finding[] }>('findings')
+    const kept = findings.filter(({ code }) => code === 'project-unsent-writes')
+    t.strictSame(kept.map(({ node }) => node).sort(), ['n1', 'n2'])
+    for (const { seen, node } of kept)
+      t.match(seen, `has writes on ${node} that a restore or a takeover has left out`)
+    const { places } = await n1.api<DataAccount>('projects/miniflux/data')
+    const reasons = places.flatMap(({ state, keptBecause }) => (state === 'standby' ? keptBecause : []))
+    t.match(reasons.sort(), [/^it is the copy for a takeover/, /^its host deletes it by itself/])
+    const deletion = kept[0].fixes?.at(-1)?.command?.slice(1).join(' ') ?? ''
+    const [code, screen] = await onTerminal(n1, deletion, ['miniflux'])
+    t.match(screen, 'has writes that the present data lack, and may be their only copy')
+    t.equal(code, 0)
   })
 })

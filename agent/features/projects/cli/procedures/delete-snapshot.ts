@@ -34,7 +34,7 @@ export async function deleteSnapshot(
   const copies = account?.places.filter(({ place }) => 'snapshot' in place && place.snapshot === id) ?? []
   if (snapshot.kind === 'unsent')
     await user.confirm(address, [
-      `${id} has writes that no other host has received.`,
+      `${id} has writes that the present data lack, and may be their only copy.`,
       ...(account && copies.length > 0 ? fateLines(account, copies) : ['They may be deleted for good.']),
     ])
   const rest = await call<PoolSnapshotList>(api, pathOf(name, `snapshots/${id}`), { method: 'DELETE' })

@@ -172,13 +172,15 @@ function* findingsIn(
     yield reportOn(project, 'project-pool-failing', { node, ...explained(`${pool} fails`, problem) })
   // If another host wrote unreplicated data during the present primary's term, the data have diverged. `findDivergedData` reports that instead.
   for (const snapshot of unsent.filter((each) => isHolder || !hasKeptCopy([each], epochOf(project)))) {
-    const kept = `${titleOf(project)} has writes on ${node} that were not sent before a takeover`
+    const kept = `${titleOf(project)} has writes on ${node} that`
     const takeover = takeoverAfter(project, snapshot)
     const snapshots = command`projects snapshots ${addressOf(project)}`
     yield findingAbout(project, 'project-unsent-writes', {
       node,
       subject: `${project.name}:${snapshot}`,
-      ...(takeover ? explained(kept, takeover.text) : { seen: `${kept} or a restore` }),
+      ...(takeover
+        ? explained(`${kept} were not sent before a takeover`, takeover.text)
+        : { seen: `${kept} a restore or a takeover has left out` }),
       remedy: advice`Look on ${node} for files that you miss, in the folder that ${snapshots} shows. Then end this warning with ${command`projects snapshots ${addressOf(project)} --delete ${snapshot}`}.`,
     })
   }
