@@ -103,6 +103,14 @@ t.test('with --no-skips, only a listed reason excuses a test', async (t) => {
   t.equal(status, 1)
 })
 
+t.test('a long file of scenes may outlast the time limit, unlike any other', async (t) => {
+  const body = "// @long\nt.test('slow', () => new Promise((done) => setTimeout(done, 3000)))"
+  const files = { 'test/a/slow.test.ts': body, 'test/world/slow.test.ts': body }
+  const { output } = runTests(t, files, ['--timeout', '1', ...Object.keys(files)])
+  t.match(output, /^FAILED .* test\/a\/slow\.test\.ts$/m)
+  t.match(output, /^ok .* test\/world\/slow\.test\.ts$/m)
+})
+
 t.test('a failed assertion fails the run, and so does a process that dies', async (t) => {
   const { status, output } = runTests(t, {
     'before.mjs': "t.test('x', async (t) => t.ok(true))",

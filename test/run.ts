@@ -156,9 +156,11 @@ function grouped(files: readonly string[]): readonly (readonly string[])[] {
 async function runTogether(files: readonly string[]): Promise<readonly Report[]> {
   const kind = files.some(isTrial) ? 'trial' : files.some(isLong) ? 'long' : 'short'
   const timeoutS = Number(values.timeout ?? TIMEOUT_S[kind])
+  // Scenes end by their virtual clock, however slow the machine is. So a long file of them is killed only when it falls silent.
+  const hasScenes = kind === 'long' && files.every(needsWorld)
   const env = {
     TAP: '1',
-    TAP_TIMEOUT: String(timeoutS * files.length),
+    TAP_TIMEOUT: String(hasScenes ? 0 : timeoutS * files.length),
     TEST_FILES: files.join('\n'),
   }
   const flags = [
@@ -177,7 +179,7 @@ async function runTogether(files: readonly string[]): Promise<readonly Report[]>
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     tap += text
     // The limit is that of one file, however many share the process.
-    if (text.includes(BEGIN)) killed.refresh()
+    if (hasScenes || text.includes(BEGIN)) killed.refresh()
   })
   const code = await new Promise<number | null>((resolve, reject) => {
     child.once('error', reject)
