@@ -53,7 +53,11 @@ export function anonymousRemedy({ lacksSudo }: AgentApproach): string {
 /** Returns what to do about an error of the API, if rights or a leader are missing. Consul's API tells that only by these texts. */
 export function refusalRemedy(text: string, approach: AgentApproach): string | undefined {
   const { lacksSudo, isOnSocket } = approach
-  const orRoot = isOnSocket ? ', or none' : lacksSudo ? `, or ${SUDO_REMEDY} and without a token` : ''
+  const orRoot = isOnSocket
+    ? ', or run this without a token'
+    : lacksSudo
+      ? `, or ${SUDO_REMEDY} and without a token`
+      : ''
   if (text.startsWith(NO_LEADER_TEXT)) return QUORUM_REMEDY
   if (isAnonymousDenied(text)) return anonymousRemedy(approach)
   if (text === ACL_NOT_FOUND) return `give a valid token${orRoot}`

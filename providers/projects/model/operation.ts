@@ -65,13 +65,13 @@ const TAKEOVER = {
 export const POOL_MOVES = {
   adoption: {
     operation: 'conversion',
-    name: 'the conversion to --standby',
+    name: 'the conversion for a standby',
     copyingText: ({ to }) => `Copying the data into the pool on ${to}`,
     data: 'present',
   },
   release: {
     operation: 'conversion',
-    name: 'the conversion to --no-standby',
+    name: 'the conversion back from a standby',
     copyingText: ({ to }) => `Copying the data out of the pool on ${to}`,
     data: 'present',
   },

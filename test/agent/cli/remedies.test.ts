@@ -23,7 +23,7 @@ t.test('sudo is advised only where it helps', async (t) => {
     t.strictSame(remedies(text), [
       `${remedy}, or run this with sudo and without a token`,
       remedy,
-      `${remedy}, or none`,
+      `${remedy}, or run this without a token`,
     ])
   for (const text of [
     'token does not exist: ACL not found',

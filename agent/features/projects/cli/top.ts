@@ -75,13 +75,12 @@ function projectTables({ services, data, routes }: ProjectFigures): readonly (re
       data.map((each) => [each.name, each.node, ...charted(each, 'dataBytes')]),
     ),
     table(
-      ['ROUTE', 'REQUESTS', '', '5XX', '', 'P95', 'URL'],
+      ['ROUTE', 'REQUESTS', '', '5XX', '', 'P95'],
       routes.map((each) => [
-        each.name,
+        listed(each.urls) || each.name,
         ...charted(each, 'requests'),
         ...charted(each, 'errors'),
         p95Text(each.p95),
-        listed(each.urls),
       ]),
     ),
   ]

@@ -127,6 +127,21 @@ t.test(
   },
 )
 
+t.test('a forgotten standby is not awaited, and the advice ends its finding', async (t) => {
+  await withMiniflux(2, async (project) => {
+    const [n1, n2] = project.servers
+    n2.host.powerOff()
+    await sleep(60_000)
+    await n1.must('forget n2 --yes')
+    await sleep(60_000)
+    const { remedy } = await told(n1, 'project-standby-missing')
+    t.match(remedy, /^Add a host with `sudo constellation invite`.* deploy with `--no-standby`/)
+    await project.deploy(COMPOSE, '--no-standby --yes')
+    await sleep(30_000)
+    t.notMatch((await n1.run('status')).out, 'project-standby-missing')
+  })
+})
+
 t.test('a failed update gives one finding, and a first backup is awaited without a warning', async (t) => {
   await withMiniflux(2, async (project) => {
     const [n1] = project.servers

@@ -49,6 +49,7 @@ t.test(
       await site.ask('web', 'POST /status/500')
       await send(n1, 7)
       await counts(37, 7)
+      t.match((await n1.run('projects top shop')).out, /^ROUTE .*\nhttp:\/\/shop\.test\S* +\d+ /m)
 
       await systemctl(n1, 'stop')
       await send(n1, 5)

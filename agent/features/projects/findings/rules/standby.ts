@@ -5,6 +5,7 @@ import {
   hasKeptCopy,
   newerPlaceText,
 } from '../../../../../providers/projects/model/divergence.ts'
+import type { Advice } from '../../../../../providers/projects/model/errors.ts'
 import { addressOf } from '../../../../../providers/projects/model/groups.ts'
 import {
   dataHolderOf,
@@ -41,7 +42,7 @@ import {
   unconfirmedText,
 } from '../../../../../providers/projects/schedule/standby/status.ts'
 import { innerMountsOf, isStandbyReady } from '../../../../../providers/projects/schedule/standby/takeover.ts'
-import { advice, command, inCode, setTo } from '../../../../../providers/projects/spec/remedy.ts'
+import { advice, command, inCode, setTo, setting } from '../../../../../providers/projects/spec/remedy.ts'
 import { explained, type Finding } from '../../../../findings/finding.ts'
 import { findingAbout, titleOf } from '../../cluster/named-findings.ts'
 import { type ProjectFacts, reportOn } from './facts.ts'
@@ -125,12 +126,22 @@ function findMissingProtection(facts: ProjectFacts): readonly Finding[] {
   if (node === null || !isUp) {
     const seen = `${titleOf(project)} would not survive the loss of ${holder}: ${text}`
     const about = node !== null && { node: ifCordoned(cluster, node), absentHost: node }
-    return [reportOn(project, 'project-standby-missing', { ...about, seen })]
+    const isGone = node !== null && statusOf(cluster, node) === 'gone'
+    const remedy = isGone && { remedy: newStandbyRemedy(project) }
+    return [reportOn(project, 'project-standby-missing', { ...about, seen, ...remedy })]
   }
   if (isTroubled(facts, node) || poolReportOf(project, holder, cluster)?.problem) return []
   const isCurrent = (poolReportOf(project, node, cluster)?.currentEpoch ?? null) !== null
   const what = `${node} ${isCurrent ? 'is not ready to take over' : 'has no current copy of'} ${titleOf(project)}`
   return [reportOn(project, 'project-standby-lagging', { node, ...explained(what, text) })]
+}
+
+/** Returns what to do about a standby that the cluster has forgotten, and that therefore cannot be brought back. */
+function newStandbyRemedy(project: Project): Advice {
+  const [{ on }, service] = [project.placement, placedService(project)]
+  const naming =
+    on.kind === 'nodes' && on.nodes.length > 1 ? advice` and add it to ${inCode(setting('on'))}` : ''
+  return advice`Add a host with \`sudo constellation invite\`${naming}; it becomes the standby once it runs projects. To do without a standby, deploy with ${inCode(setTo('standby', false, service))}.`
 }
 
 /** Reports a standby in the same zone as the primary host while a host of another zone could be the standby, unless a user has chosen it. */
