@@ -9,7 +9,7 @@ import { fits, judgeByHand, runs, violation } from '../oracle.ts'
 import type { Play } from '../play.ts'
 import { untilStartedOrRefused } from '../ways-out.ts'
 import { newestBackup, restore } from './backups.ts'
-import { buildImage, holderOf, otherHost, stop } from './projects.ts'
+import { blockerOf, buildImage, freePort, holderOf, otherHost, stop } from './projects.ts'
 
 export const BY_HAND = {
   /** `docker compose up -d` in the project's folder. Containers that do not have the live data are taken down again. */
@@ -111,8 +111,8 @@ export const BY_HAND = {
     async run(play, project, which) {
       const host = await otherHost(play, project, which)
       if (host === undefined) return false
-      const name = `blocker-${project.port}`
-      if (project.blocked.delete(host)) return play.shell(play.cluster.host(host), `docker rm -f ${name}`)
+      if (project.blocked.has(host)) return freePort(play, project, host)
+      const name = blockerOf(project)
       const other = { ...project, name }
       await buildImage(play, other, host)
       const start = `docker run -d --restart always --name ${name} -p ${project.port}:80 ${imageOf(other)} sleep 1d`

@@ -21,6 +21,8 @@ import { judge } from '../oracle.ts'
 import type { Change, Play, Result } from '../play.ts'
 import { IMAGE_FILES } from '../rigs/rig.ts'
 
+const PORT_TAKEN = /^Failed: (n\d): .*port is already allocated/m
+
 export const PROJECTS = {
   /** `deploy a [failing]` */
   deploy: {
@@ -118,8 +120,15 @@ export const PROJECTS = {
       sketch.isStopped = false
       return []
     },
-    run: (play, project) =>
-      project.deployed !== null && play.change(project, `projects start ${project.name}`),
+    async run(play, project) {
+      if (project.deployed === null) return false
+      const { text } = await play.change(project, `projects start ${project.name}`)
+      const [, host = ''] = PORT_TAKEN.exec(text) ?? []
+      if (!project.blocked.has(host)) return
+      // A stopped project can move to a host where its port is taken. Once the user frees the port, it must start by itself.
+      await freePort(play, project, host)
+      project.mustRun = true
+    },
   },
   /** `remove a keep|volumes` */
   remove: {
@@ -374,4 +383,15 @@ async function runJob(play: Play, project: Project): Promise<unknown> {
     else model.allow(store, [markers])
   }
   return true
+}
+
+/** Returns the name of the plain container with which `block` takes the project's port. */
+export function blockerOf({ port }: Project): string {
+  return `blocker-${port}`
+}
+
+/** Removes the plain container that has the project's port on a host. */
+export function freePort(play: Play, project: Project, host: string): Promise<Result> {
+  project.blocked.delete(host)
+  return play.shell(play.cluster.host(host), `docker rm -f ${blockerOf(project)}`)
 }

@@ -151,9 +151,9 @@ export class MoveTarget implements MoveSteps {
   /** Copies a moving project's data while it still runs. Returns why the helper containers cannot do that; null if they have copied. */
   async #copyLive(early: readonly Copy[], mark: CopyMark): Promise<string | null> {
     const { marks } = this.#host
-    const { name } = this.#project
+    const { name, wanted } = this.#project
     const signal = this.#signal
-    const passes = this.#passesOf(early, 'copying while it runs')
+    const passes = this.#passesOf(early, wanted === 'stopped' ? 'copying' : 'copying while it runs')
     if (passes === null) return null
     const why = await this.#failureOf(() => passes.catchUp())
     if (why !== null) {
