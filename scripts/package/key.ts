@@ -9,6 +9,9 @@ export const PUBLIC_KEY = 'constellation.gpg'
 /** The options of gpg for each form of signature. */
 const FORMS = { detached: ['--detach-sign'], inline: ['--clearsign'] } as const
 
+/** A new key is dated back by this many seconds. */
+const KEY_AGE_S = 60
+
 type Gpg = (args: readonly string[], input?: string | Buffer) => Buffer
 
 /**
@@ -18,7 +21,9 @@ type Gpg = (args: readonly string[], input?: string | Buffer) => Buffer
 export function ensureKey(keyFile: string): boolean {
   if (existsSync(keyFile)) return false
   const secret = withGpg((gpg) => {
-    gpg(['--quick-generate-key', 'Constellation packages', 'ed25519', 'sign', 'never'])
+    // `sign` may stop gpg's clock at the key's date, and gpg lets its clock run on if that date is the present second.
+    const date = `--faked-system-time=${Math.floor(Date.now() / 1000) - KEY_AGE_S}!`
+    gpg([date, '--quick-generate-key', 'Constellation packages', 'ed25519', 'sign', 'never'])
     return gpg(['--armor', '--export-secret-keys'])
   })
   mkdirSync(dirname(keyFile), { recursive: true, mode: 0o700 })

@@ -12,6 +12,7 @@ const skip = await missing('gpg', 'gpgv', 'ar', 'dpkg-deb')
 t.test('signed packages', { skip }, async (t) => {
   const folder = t.testdir()
   const [key, other] = [join(folder, 'key'), join(folder, 'other')]
+  const startedS = Math.floor(Date.now() / 1000)
   t.same([ensureKey(key), ensureKey(other), ensureKey(key)], [true, true, false], 'a key is made once')
   t.equal(statSync(key).mode & 0o777, 0o600)
   for (const file of [key, other]) writeFileSync(`${file}.gpg`, publicKey(file))
@@ -33,6 +34,9 @@ t.test('signed packages', { skip }, async (t) => {
   t.equal(signedAt(4e9), signedAt(4e9), 'signatures are reproducible')
   t.not(signedAt(4e9), signedAt(4e9 + 1))
   t.equal(signedAt(1), signedAt(2), 'a commit that is older than the key is signed as of the key')
+  const packets = spawnSync('gpg', ['--homedir', folder, '--list-packets'], { input: publicKey(key) }).stdout
+  const createdS = Number(/created (\d+)/.exec(String(packets))?.[1])
+  t.ok(createdS < startedS, 'a new key is dated back, because gpg cannot sign as of the present second')
 
   t.throws(() => signDeb(deb, `${key}.gpg`), { message: /it holds 0 secret keys\nGive one secret/ })
   t.throws(() => signDeb(deb, deb), { message: /^cannot sign with / })
