@@ -30,9 +30,11 @@ t.test('each test of the repository is in the core or in one share', async (t) =
     'each row is played once',
   )
   t.same(
-    ['busy', 'starved'].map((row) => JOBS[entries.find(({ args }) => args.includes(row)).kind]),
-    [1, 1],
-    'no lab plays beside busy loops',
+    ['busy', 'starved', 'split-miniflux'].map(
+      (row) => JOBS[entries.find(({ args }) => args.includes(row)).kind],
+    ),
+    [1, 1, 1],
+    'no lab plays beside busy loops, or beside agents that must return within a lease',
   )
   t.same(
     Object.keys(times).filter((name) => !names.includes(name)),

@@ -19,8 +19,8 @@ export type Tier = (typeof TIERS)[number]
 export interface Entry {
   /** A file, or `lab ` and what the lab plays. */
   readonly name: string
-  /** `starving` is a lab that fills the machine with busy loops. */
-  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lab' | 'starving'
+  /** No other lab plays beside a `lone lab`. */
+  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lab' | 'lone lab'
   /** Its arguments for the command of its kind. Those of a lab begin with the script of `npm run`. */
   readonly args: readonly string[]
   /** Null for one that belongs into a share. */
@@ -42,8 +42,11 @@ const CONTRACTS = [
 ]
 /** The rows that keepalived and Consul play too. */
 const BESIDE_PEERS = ['loss', 'route', 'cable-holder']
-/** The busy loops of these rows would also starve the agents of a lab beside them. */
-const STARVING = ['busy', 'starved']
+/**
+ * The busy loops of `busy` and `starved` would also starve the agents of a lab beside them.
+ * `split-miniflux` kills two agents under a lease, and beside another lab they may need more than the 7 s after which the guard stops the database.
+ */
+const LONE = ['busy', 'starved', 'split-miniflux']
 /** One round says little about a time, and the machines of CI differ. */
 const ONE_ROUND = ['--rounds', '1', '--minutes', '5', '--small', '--no-times']
 /** The seeds are fixed, so that a failure belongs to the commit. */
@@ -99,7 +102,7 @@ function lab(played: readonly { name: string }[], ...flags: readonly string[]): 
   const args = [...played.map(({ name }) => name), ...flags]
   return {
     name: `lab ${args.join(' ')}`,
-    kind: played.some(({ name }) => STARVING.includes(name)) ? 'starving' : 'lab',
+    kind: played.some(({ name }) => LONE.includes(name)) ? 'lone lab' : 'lab',
     args: ['lab', '--', ...ONE_ROUND, ...args],
     tier: null,
   }

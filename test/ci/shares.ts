@@ -26,7 +26,7 @@ export const JOBS: Readonly<Record<Entry['kind'], number>> = {
   long: 3,
   trial: 2,
   lab: 2,
-  starving: 1,
+  'lone lab': 1,
 }
 /** The core leaves this much of a run's 50 minutes on a slow day. Only a single entry makes a share longer. */
 const SHARE_SECONDS = 780

@@ -33,7 +33,7 @@ const COMMANDS: Readonly<Record<Entry['kind'], string>> = {
   long: `npm test -- --no-skips --jobs ${JOBS.long}`,
   trial: `npm test -- --no-skips --jobs ${JOBS.trial}`,
   lab: 'npm run -s',
-  starving: 'npm run -s',
+  'lone lab': 'npm run -s',
 }
 const TITLES: Partial<Record<Entry['kind'], string>> = {
   short: 'npm test',

@@ -14,7 +14,7 @@ const SERIES: readonly (readonly string[])[] = [
   ['standby-takeover', 'standby-moves', 'standby-light'],
   ['shutdown', 'confirm', 'sick'],
   ['split-networks', 'split-speed', 'split-lines'],
-  ['split-miniflux', 'split-rabbitmq', 'login'],
+  ['split-rabbitmq', 'login'],
   ['ports', 'ports-redirect', 'ports-edges'],
   ['daily-routes', 'trust-admission', 'trust-workflows'],
 ]

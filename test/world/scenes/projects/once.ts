@@ -67,6 +67,10 @@ t.test('a short trouble of its host, or the loss of the leader, stops no copy th
     const troubles = {
       'a restart of the agent': () => systemctl(n1, 'restart'),
       'kill -9': () => n1.agent.process?.kill('SIGKILL'),
+      'kill -9 of the leader too, which leaves no quorum': async () => {
+        await crown(n2)
+        for (const { agent } of [n1, n2]) agent.process?.kill('SIGKILL')
+      },
       'a stall of 5 s': () =>
         sleep(5000, FAULTS['a frozen agent'](n1)).then(() => n1.agent.process?.kill('SIGCONT')),
       'the loss of the guard': () =>
