@@ -67,6 +67,7 @@ export async function createAgeKey(
   // All agents must support SOPS first, because an older agent would hand the encrypted files to the containers.
   await context.levels.require(LEVEL.sops, call)
   const { generateX25519Identity, identityToRecipient } = await import('age-encryption')
+  // The library prefers post-quantum keys, which older releases of SOPS cannot encrypt for.
   const identity = await generateX25519Identity()
   const recipient = await identityToRecipient(identity)
   const decide = (): WriteDecision<RecipientList> => {
