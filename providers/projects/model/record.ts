@@ -29,6 +29,11 @@ export function liveVersions(project: Project): readonly Version[] {
   return live.length > 0 ? live : project.versions.slice(-1)
 }
 
+/** Tells whether Traefik has a route to a service of one of the project's live versions. */
+export function hasRoutedService(project: Project): boolean {
+  return liveVersions(project).some(({ shape }) => shape.services.some(({ isRouted }) => isRouted))
+}
+
 /** Returns the summary (services, data, routing) of the project's version that is rolling out, or else of its current version. */
 export function newestShapeOf(project: Project): ProjectShape | undefined {
   return liveVersions(project).at(-1)?.shape

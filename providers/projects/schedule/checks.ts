@@ -6,6 +6,7 @@ import { bindingOf } from '../model/own-address.ts'
 import type { Move, Placement, Project, Rollout } from '../model/project.ts'
 import {
   copiesOf,
+  hasRoutedService,
   isOnAll,
   isRemoved,
   liveVersions,
@@ -219,8 +220,7 @@ const WHY_NOT_TWO_VERSIONS: Readonly<Record<ModeKind, string | null>> = {
 function requireFitStrategy(project: Project): void {
   const kind = project.rollout?.strategy.kind ?? 'rolling'
   // A service group without Traefik routes runs one version at a time, even if the project's other groups run a canary.
-  const hasRoutes = liveVersions(project).some(({ shape }) => shape.services.some(({ isRouted }) => isRouted))
-  if (kind === 'rolling' || (isSplit(project) && !hasRoutes)) return
+  if (kind === 'rolling' || (isSplit(project) && !hasRoutedService(project))) return
   const refusal = (reason: string): ProjectError =>
     refused(`--${kind} runs two versions side by side, but ${reason}; deploy without it`)
   if (project.placement.isOnce) throw refusal('this project runs only once')

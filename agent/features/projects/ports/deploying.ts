@@ -70,20 +70,20 @@ function addPorts(
   const completion = inquiry.analysis.declared
     ? { ...completionOf(context), deploying: BARE_SETTING.deploying }
     : BARE_SETTING
+  const isMissedAtFloating = (port: PortDetail): boolean => floating.length > 0 && couldFollow(port)
   const portsAmong = (all: readonly Project[]): PortDetail[] => {
     const own = groupsOf(inquiry.name, all)
-    const matters = floating.length > 0 || own.some(movesByItself)
+    const matters = (port: PortDetail): boolean => isMissedAtFloating(port) || own.some(movesByItself)
     return portDetails(own, all, floating, completion).map((port) => ({
       ...port,
-      isNotable: port.staysBehind ? matters : port.addresses.length + port.advice.length > 0,
+      isNotable: port.staysBehind ? matters(port) : port.addresses.length + port.advice.length > 0,
     }))
   }
   const before = portsAmong(projects)
   const isOptionChanged = plan.settings?.some(({ key }) => key === 'forward') === true
   const ports = portsAmong(after).map((port) => {
-    const needsDecision = port.staysBehind && floating.length > 0
     const isNews = port.isNotable === true && !before.some((each) => isDeepStrictEqual(each, port))
-    return { ...port, isNotable: isOptionChanged || needsDecision || isNews }
+    return { ...port, isNotable: isOptionChanged || isMissedAtFloating(port) || isNews }
   })
   const notes = [...plan.notes, ...endingNotes(before, ports)]
   const ownAddresses = inquiry.analysis.declared
@@ -98,6 +98,11 @@ function addPorts(
       ...(ownAddresses.length > 0 && { ownAddresses }),
     },
   }
+}
+
+/** Tells whether a port stays behind that could follow its project. No address leads to a port that is bound to another. */
+function couldFollow({ staysBehind, cause }: PortDetail): boolean {
+  return staysBehind && cause !== 'bound'
 }
 
 /** Returns the records of all projects as they will be once the rollout of the project `name` has ended. */
@@ -130,8 +135,7 @@ function addressAmendments(
 ): Amendment[] {
   const leaves = (group: Project): boolean =>
     ports.some(
-      ({ staysBehind, service }) =>
-        staysBehind && newestShapeOf(group)?.services.some(({ name }) => name === service),
+      (port) => couldFollow(port) && newestShapeOf(group)?.services.some(({ name }) => name === port.service),
     )
   const needy = groups.filter((each) => leaves(each) && movesByItself(each) && mayHaveAddress(each))
   const spare = needy.length === 0 ? [] : spareAddresses(context)

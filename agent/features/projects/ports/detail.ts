@@ -21,7 +21,7 @@ export function portDetails(
   const published = standings
     .filter(({ owner }) => records.includes(owner))
     .map((port): PortDetail => {
-      const { service, cause, staysBehind, owner } = port
+      const { service, cause, staysBehind, isHostEntrance, owner } = port
       const { address } = owner.placement
       return {
         port: rangeText(port),
@@ -30,7 +30,7 @@ export function portDetails(
         cause,
         text: fateText(port),
         advice: adviceOf(port, standings, floating, completion).map((each) => textFor(port.owner, each)),
-        staysBehind,
+        staysBehind: staysBehind || isHostEntrance,
       }
     })
   return [...published, ...records.flatMap((record) => unnamedPortsOf(record, completion))]

@@ -27,7 +27,7 @@ export function portForecast(
 ): Forecast {
   const all = portStandings(records, floating)
   const judge = (port: PortStanding, after: Aftermath): readonly Consequence[] => {
-    const { owner, staysBehind, addresses } = port
+    const { owner, staysBehind, isHostEntrance, addresses } = port
     const at = (address: string, judgement: Judgement, isLeft = false): Consequence => ({
       kind: 'port',
       name: `${address}:${rangeText(port)}`,
@@ -37,8 +37,13 @@ export function portForecast(
     })
     const own = owner.placement.address
     if (port.cause === 'own-address' && own !== undefined) return [at(own, atOwnAddress(owner, after))]
-    const steps = staysBehind ? remediesOf(port, all, floating, completion) : []
+    const steps = staysBehind || isHostEntrance ? remediesOf(port, all, floating, completion) : []
     const remedy = steps.length > 0 && { remedy: steps.join('\n') }
+    if (isHostEntrance) {
+      const hosts = after.hostsOf(owner).filter((host) => !runningHosts(owner).includes(host))
+      const text = `it stays behind; "${addressOf(owner)}" then publishes it only on ${listed(hosts)}`
+      return hosts.length > 0 ? [at(String(port.boundTo), { outcome: 'reduced', text, ...remedy }, true)] : []
+    }
     if (floating.length === 0) {
       const hosts = after.hostsOf(owner)
       const left =

@@ -3,6 +3,7 @@ import { type PortCause, type PortFate, portFates } from '../../../../providers/
 import { indexRanges } from '../../../../providers/projects/model/ports/ranges.ts'
 import { forwardOf } from '../../../../providers/projects/model/ports/requests.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
+import { hasRoutedService } from '../../../../providers/projects/model/record.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { addressLease, LB_SETTINGS } from '../../load-balancer/settings.ts'
@@ -19,6 +20,8 @@ export interface PortStanding extends PortFate {
   readonly laterRivals: readonly Project[]
   /** True if clients lose the ports when the project moves: neither a floating address nor Traefik serves them, and the user has not opted out. */
   readonly staysBehind: boolean
+  /** True if the ports are bound to one address of the host and the project has no route. Its visitors then come through a program on that host, such as a proxy. */
+  readonly isHostEntrance: boolean
 }
 
 /** The reasons why a port is not forwarded, other than the user's choice. `unread` (not examined yet) is omitted: the port may be on loopback. */
@@ -52,6 +55,7 @@ export function portStandings(
     floating.map(({ address }) => address),
   ).map((fate) => ({ ...fate, owner: byName.get(fate.record) as Project }))
   const openAt = indexRanges(fates.filter(({ boundTo }) => boundTo === undefined))
+  const routed = new Set(records.filter(hasRoutedService).map(projectOf))
   return fates.map((fate) => {
     const rivals = openAt(fate).filter((each) => projectOf(each.owner) !== projectOf(fate.owner))
     const passesBetweenGroups =
@@ -61,6 +65,10 @@ export function portStandings(
       rivals: [...new Set(rivals.map(({ owner }) => owner))],
       laterRivals: rivals.flatMap(({ owner, takenBy }) => (takenBy === fate.record ? owner : [])),
       staysBehind: !fate.isRouted && !passesBetweenGroups && isUnchosen(fate, fate.owner),
+      isHostEntrance:
+        fate.cause === 'bound' &&
+        !routed.has(projectOf(fate.owner)) &&
+        forwardOf(fate.owner)?.includes('auto') !== false,
     }
   })
 }

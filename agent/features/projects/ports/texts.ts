@@ -32,7 +32,7 @@ export function fateText(port: PortStanding): string {
   if (addresses.length > 0) return `${forwarded}; ${reasonOf(port, cause)}`
   if (cause === 'no-address' && staysBehind)
     return `stays behind in a move without a floating address${mayHaveAddress(owner) ? ` or ${textFor(owner, addressFlag(owner))}` : ''}`
-  return `${staysBehind ? 'stays behind in a move' : 'not forwarded'}, since ${reasonOf(port, cause)}`
+  return `${staysBehind || port.isHostEntrance ? 'stays behind in a move' : 'not forwarded'}, since ${reasonOf(port, cause)}`
 }
 
 /** Returns advice for ports that clash or do not follow a moved project, and the warning about open mail relays and DNS resolvers. */
@@ -53,6 +53,8 @@ export function adviceOf(
       first === undefined &&
       mayHaveAddress(owner) &&
       ownAddressAdvice(owner, completion),
+    port.isHostEntrance &&
+      advice`if a proxy on the host sends a site to it, ${setting('domains')} gives the site a route that follows the project`,
     staysBehind && cause === 'cluster' && 'to have it forwarded, publish another port',
     addresses.length > 0 &&
       overlaps(port, { protocol: 'tcp', first: 22, last: 22 }) &&

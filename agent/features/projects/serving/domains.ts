@@ -4,7 +4,7 @@ import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
 import {
   copiesOf,
-  liveVersions,
+  hasRoutedService,
   routingOf,
   versionInForce,
 } from '../../../../providers/projects/model/record.ts'
@@ -74,9 +74,7 @@ export async function whyUnserved(
 /** Explains that a project gets no requests because all its replicas behind Traefik are on cordoned hosts; null if they are not. */
 export function whyCordoned(project: string, cluster: Cluster): string | null {
   const hosts = groupsOf(project, cluster.projects)
-    .filter((record) =>
-      liveVersions(record).some(({ shape }) => shape.services.some((each) => each.isRouted)),
-    )
+    .filter(hasRoutedService)
     .flatMap((record) => copiesOf(record).map(({ node }) => node))
   const [host] = hosts
   if (host === undefined || !hosts.every((each) => nodeOf(cluster, each)?.isCordoned)) return null

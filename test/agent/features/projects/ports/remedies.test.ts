@@ -117,3 +117,21 @@ t.test('a service on the network of its host is named', async (t) => {
   await settle()
   t.match(whatIf('n2'), /^If n1 fails, 1 port stays behind.*\n.*port of shop\/exporter/)
 })
+
+t.test('a port on loopback stays behind unless the project has a route', async (t) => {
+  const { deploy, settle, whatIf } = await homeNetwork(t)
+  const compose = publishing('127.0.0.1:8081:80') + DATA
+  const planOf = async (flags) => (await deploy(`--dry-run ${flags}`, compose)).out
+  const out = await planOf('--standby')
+  t.match(out, /^Survives: partly; .* takes over by itself, but 8081\/tcp stays behind$/m)
+  t.match(
+    out,
+    /8081\/tcp: stays behind in a move, since it is published only on 127.0.0.1\n.*proxy.*--domain/,
+  )
+  t.notMatch(out, /--address/, 'no address leads to that port')
+  for (const flags of ['--standby --domain a.example.com', '--standby --forward none', '--on n1'])
+    t.notMatch(await planOf(flags), /stays? behind/, flags)
+  await deploy('--detach --on n1', compose)
+  await settle()
+  t.match(whatIf('n1'), /^If n1 fails, 1 port stays behind.*\n.*127.0.0.1:8081\/tcp.* only on n2\n.*--domain/)
+})
