@@ -11,6 +11,7 @@ import {
   type PooledProject,
 } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
+import { isVerification } from '../../../../providers/projects/model/record.ts'
 import { type Cluster, serves, statusOf } from '../../../../providers/projects/schedule/cluster.ts'
 import { candidates } from '../../../../providers/projects/schedule/eligibility.ts'
 import type { QueueState } from '../../../../providers/schedules/queue.ts'
@@ -45,6 +46,7 @@ export function workUnderWay(
   const sentences = cluster.projects.flatMap((record) => {
     const project = projectOf(record)
     const isBusy = !mayBegin('drill', record)
+    if (isBusy && isVerification(record)) return `a backup is being verified in "${project}"`
     if (isBusy && record.rollout !== null) return `"${project}" is rolling out version ${record.rollout.to}`
     if (isBusy || record.assignments.some(({ role }) => role === 'leaving')) return `"${project}" is moving`
     if (!hostsOf(record, cluster).includes(node) || !canMove(record, cluster)) return []

@@ -84,6 +84,12 @@ t.test(
       queues: { values: new Map([[backupQueueOf(name), withRunBegun(NEW_QUEUE, run)]]) },
     }
     t.match(workUnderWay('n2', model.cluster, work), [/is rolling out version 1/])
+    const versions = model.record.versions.map((each) => ({
+      ...each,
+      shape: { ...each.shape, isolation: 'verification' },
+    }))
+    const verifying = { ...model.cluster, projects: [{ ...model.record, versions }] }
+    t.match(workUnderWay('n2', verifying, work), [/^a backup is being verified in/])
     t.strictSame(workUnderWay('n2', model.pass(20).cluster, work), [])
     t.match(workUnderWay('n1', model.cluster, work), [/job .*mail" is running/, /a backup of/])
     model.host('n1').isCordoned = true
