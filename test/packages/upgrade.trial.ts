@@ -66,7 +66,7 @@ t.test('`upgrade` on one server', { skip: dockerHostsUnavailable() ?? false }, a
       'the plan has only the new steps',
     )
     t.match(failed, { code: 1, err: /--allow-downgrades.*does not start/s })
-    await goBack()
+    t.notMatch(await goBack(), 'does not run', 'systemd keeps starting the agent')
     await until(async () => (await host.run('constellation status')).out.includes('has stopped'))
     await host.must('constellation upgrade --abort')
   })

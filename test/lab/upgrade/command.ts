@@ -22,7 +22,7 @@ import { Gitea } from '../standby/gitea.ts'
 import { NEXT_PACKAGE } from './packages.ts'
 import { upgrade as upgradeByHand } from './scenes.ts'
 
-const PUT_BACK = `apt-get install -y --allow-downgrades /mnt/${NEXT_PACKAGE}; systemctl start constellation`
+const PUT_BACK = `apt-get install -y --allow-downgrades /mnt/${NEXT_PACKAGE}`
 
 /** Set by the first scene. Its holder is n2, and its standby n3. */
 let gitea: Gitea
@@ -65,7 +65,7 @@ export const BY_COMMAND: readonly Scene<ProjectSite>[] = [
         )
         deepEqual(await packages([n1, n2, n3].filter((each) => each !== first)), [VERSION, VERSION])
         match((await upgrade(site, '', first)).err, /--allow-downgrades.*does not start/s)
-        await first.must(PUT_BACK, '', LONG_MS)
+        await first.must(`${PUT_BACK}; systemctl restart constellation`, '', LONG_MS)
         await site.voters()
         await site.command('upgrade --abort')
       })
@@ -101,7 +101,7 @@ export const BY_COMMAND: readonly Scene<ProjectSite>[] = [
     async play(site) {
       const [n1, n2, n3] = site.lab.hosts
       for (const host of [n1, n3]) {
-        await host.must(PUT_BACK, '', LONG_MS)
+        await host.must(`${PUT_BACK}; systemctl start constellation`, '', LONG_MS)
         await site.voters()
       }
       await addRepository(site.lab.hosts)
