@@ -75,25 +75,25 @@ async function observe(socket: string, folder: string): Promise<unknown[]> {
   ]
 }
 
-/** What the users of the tester of the data type. */
+/** What the users of the tester of the data type. The container's name is not hexadecimal, or `inspect` could take it for the start of a network's id. */
 async function byHand(
   docker: (line: string, ...more: readonly string[]) => Promise<string>,
 ): Promise<unknown[]> {
   const status = (): Promise<string> =>
-    docker('inspect -f', '{{.Config.Image}} {{.State.Status}} {{.State.ExitCode}}', 'db')
+    docker('inspect -f', '{{.Config.Image}} {{.State.Status}} {{.State.ExitCode}}', 'store')
   const count = async (line: string): Promise<number> => (await docker(line)).match(/\w+/g)?.length ?? 0
   const run =
-    'run -d --name db --label a=b --network none --stop-signal KILL -v used:/data localhost/other:2 sh -c'
+    'run -d --name store --label a=b --network none --stop-signal KILL -v used:/data localhost/other:2 sh -c'
   return [
     await docker(`tag ${IMAGE} localhost/other:2`),
     ...(await Array.fromAsync(['used', 'unused'], (name) => docker(`volume create ${name}`))),
     await docker(run, "trap 'exit 3' USR1; touch /data/ready; sleep 1d & wait"),
-    await until(async () => (await docker('exec db ls /data')) === 'ready'),
+    await until(async () => (await docker('exec store ls /data')) === 'ready'),
     [await count('ps -q -f label=a=b'), await count('ps -q -f label=a=b --filter label=c=d')],
-    await docker('update --restart no db'),
-    await docker('create --name holder --volumes-from db localhost/other:2 true'),
+    await docker('update --restart no store'),
+    await docker('create --name holder --volumes-from store localhost/other:2 true'),
     [await count('ps -aq -f volume=used'), await docker('rm holder')],
-    await docker('kill -s USR1 db'),
+    await docker('kill -s USR1 store'),
     await until(async () => (await status()) === 'localhost/other:2 exited 3'),
     [await count('ps -q -f volume=used'), await count('ps -aq -f volume=used')],
     await docker('volume prune -f').then(() => docker('volume ls -q --filter name=used')),
