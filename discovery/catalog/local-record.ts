@@ -245,8 +245,9 @@ export class LocalRecord implements LocalCatalog {
 
   removeCheck(id: string): boolean {
     const record = this.#registered()
+    if (!record.checks.has(id)) return false
     const checks = new Map(record.checks)
-    if (!checks.delete(id)) return false
+    checks.delete(id)
     this.#release(checkKey(id))
     this.#commit({ ...record, checks }, true)
     return true

@@ -1,4 +1,3 @@
-import { networkInterfaces } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import type { Logger } from 'pino'
 import type { Registry } from 'prom-client'
@@ -11,9 +10,8 @@ import type { CheckDefinition, HealthRunner } from '../../discovery/health/types
 import type { HostPort } from '../../discovery/host-port.ts'
 import type { Timer, Timers } from '../../runtime/clock.ts'
 import { Listeners } from '../../runtime/listeners.ts'
-import { byName } from '../../runtime/text.ts'
 import { within } from '../../runtime/wait.ts'
-import { type CalledPorts, namesOfContainer, projectOfContainer, wishesWithCalls } from './catalog/called.ts'
+import { type CalledPorts, namesOfContainer, projectOfContainer } from './catalog/called.ts'
 import {
   engineCheck,
   engineCheckId,
@@ -26,7 +24,8 @@ import type { ContainerPlace } from './catalog/endpoints.ts'
 import { nameInstances } from './catalog/naming.ts'
 import type { Share } from './catalog/shares.ts'
 import { Starts } from './catalog/starts.ts'
-import { type Translation, translate } from './catalog/translate.ts'
+import type { Translation } from './catalog/translate.ts'
+import { Translations } from './catalog/translations.ts'
 import type { EngineEvent } from './engine/events.ts'
 import type { ContainerEngine } from './engine/types.ts'
 import { COMPOSE_LABELS } from './labels/compose-labels.ts'
@@ -96,6 +95,9 @@ export class DockerSource {
   readonly #with: DockerSourceCollaborators
   readonly #watcher: DockerWatcher
   readonly #starts: Starts
+  readonly #translations = new Translations()
+  /** For each entry of the record, the translated service and the share from which it was made. */
+  readonly #origins = new WeakMap<ServiceInstance, readonly [Translation['service'], Share | undefined]>()
   readonly metrics: DockerMetrics
   readonly #listeners = new Listeners()
   readonly #eventListeners = new Listeners<[EngineEvent]>()
@@ -240,7 +242,7 @@ export class DockerSource {
     this.#away?.cancel()
     this.#away = null
     const { local } = this.#with
-    const translations = this.#starts.apply(this.#translations())
+    const translations = this.#starts.apply(this.#translate())
     const before = local.record().services
     const nameless = translations.flatMap(({ container, service }) =>
       service === null
@@ -263,23 +265,17 @@ export class DockerSource {
     this.#sayProblems()
   }
 
-  #translations(): Translation[] {
-    const { containers } = this.#watcher
-    const options = {
-      ...this.#options,
-      tunnels: this.#options.tunnels?.() ?? false,
-      nodeAddress: this.#options.address ?? this.#with.local.record().address,
-      routableNetworks: new Set(this.#options.routableNetworks),
-      ownAddresses: new Set(
-        Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address)),
-      ),
-      lookUp: (id: string) => containers.get(id),
-    }
-    return [...containers.values()]
-      .sort(byName)
-      .map((container) =>
-        translate(container, options, wishesWithCalls(container, this.#called, options.exposeByDefault)),
-      )
+  #translate(): Translation[] {
+    const { exposeByDefault, mayRestart, mayRunOnce, tunnels, address, routableNetworks } = this.#options
+    return this.#translations.of(this.#watcher.containers, {
+      exposeByDefault,
+      mayRestart,
+      mayRunOnce,
+      tunnels: tunnels?.() ?? false,
+      nodeAddress: address ?? this.#with.local.record().address,
+      routableNetworks: new Set(routableNetworks),
+      called: this.#called,
+    })
   }
 
   #put(translation: Translation, id: string | undefined, before: ContainerFate | undefined): ContainerFate {
@@ -296,7 +292,12 @@ export class DockerSource {
     }
     const instance: ServiceInstance = { ...service, ...where, ...canary, id }
     try {
-      local.putService(instance)
+      const [formerService, formerShare] = (previous && this.#origins.get(previous)) ?? []
+      // The record checks and amends what it is given, which costs too much to repeat for every container at each event.
+      if (service !== formerService || !isDeepStrictEqual(share, formerShare)) {
+        local.putService(instance)
+        this.#origins.set(local.record().services.get(id) as ServiceInstance, [service, share])
+      }
       this.#setAside(id, share === 'none')
       const check = engineCheck(instance, stopping ? STOPPING : translation)
       // What a HEALTHCHECK prints can wait. That a container has ended after all, or runs again, cannot.
