@@ -86,6 +86,8 @@ export interface SetupHost {
   readonly before: Config
   /** Whether the agent of this host creates a cluster in this run. */
   readonly isFounding: boolean
+  /** Whether the cluster gets the defaults of `init`: it is created in this run, or its only host has had nothing but the agent. */
+  readonly isNewCluster: boolean
   /** Whether the operator has accepted the proposal of `init`. */
   readonly isProposed?: boolean
   /** The configuration file. */

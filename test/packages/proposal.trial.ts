@@ -5,6 +5,7 @@ import { until } from '../until.ts'
 import { debOnHost, PACKAGES } from './built.ts'
 
 const COMPOSE = 'services: { web: { image: nginx, ports: ["80:80"] } }'
+const UNPUBLISHED = 'services: { web: { image: nginx, expose: [80] } }'
 const DEPLOY = 'constellation deploy /root/app --domain app.example.com'
 const VISIT = '-H "Host: app.example.com"'
 const HIDE_DOCKER = 'mv /run/docker.sock /run/hidden; trap "mv /run/hidden /run/docker.sock" EXIT'
@@ -93,5 +94,12 @@ t.test(
     })
     t.match(await host.must('constellation deploy /root/new 2>&1'), /agents of another cluster/)
     t.match(await host.run(line), { code: 1, err: /with the projects new\./ })
+
+    // Over ssh without a terminal, the first `init` sets up only the agent.
+    const scripted = await hosts.boot('n3')
+    t.match(await scripted.must(`dpkg -i ${debOnHost()}; constellation init`), /only the agent.*init --yes/)
+    await scripted.must('constellation init --yes')
+    await scripted.must('mkdir /root/app; cat >/root/app/compose.yaml', UNPUBLISHED)
+    t.match(await scripted.must(`${DEPLOY}; curl -sf ${VISIT} 127.0.0.1`), /Done.*nginx/s, 'it has tunnels')
   },
 )

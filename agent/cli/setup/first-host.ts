@@ -8,7 +8,11 @@ import { Dialogue } from './dialogue.ts'
 import { allFlags, choicesIn } from './flags.ts'
 import { HostSetup } from './host-setup.ts'
 import { nextStep } from './next-step.ts'
+import { presentChoices } from './present.ts'
 import { confirm, laterCommand, type Proposal, proposalLines } from './proposal.ts'
+
+const ONLY_AGENT =
+  'Without a terminal, init sets up only the agent. "sudo constellation init --yes" adds access control, Docker, Traefik and projects.'
 
 /** The parsed options of `init`, which also hold the flags of the features. */
 interface FirstHostOptions {
@@ -62,7 +66,14 @@ export async function setUpFirstHost(options: FirstHostOptions, setup: Setup, io
       : { ...options, choose: (found) => choose(found, dialogue) },
     { ...setup, steps },
   )
-  const advice = await (accepted === undefined ? nextStep(choices) : adviceAfter(accepted))
+  const hasOnlyAgent =
+    options.isBare &&
+    hosts === 1 &&
+    setup.unit !== null &&
+    Object.keys(await presentChoices(setup, io.tables.setups)).length === 0
+  const withoutProposal = async (): Promise<readonly string[]> =>
+    hasOnlyAgent ? [ONLY_AGENT] : nextStep(choices)
+  const advice = await (accepted === undefined ? withoutProposal() : adviceAfter(accepted))
   return { hosts, isProposed: accepted !== undefined, isOpen: steps.foundsWithout('access'), advice }
 }
 

@@ -47,6 +47,7 @@ import {
   portsText,
 } from './firewall/open-ports.ts'
 import { titleOf } from './flags.ts'
+import { presentChoices } from './present.ts'
 import { type Proposal, proposalOf } from './proposal.ts'
 
 /** What the operator has asked for. */
@@ -81,6 +82,8 @@ export class HostSetup implements SetupHooks {
   readonly #features: readonly FeatureSetup[]
   readonly #warned = new Set<string>()
   #hasFirewall = false
+  /** The cluster exists, but its only host has nothing but the agent, as after `init` in a script. */
+  #isBare = false
   #checked: Checked | null = null
 
   constructor(wishes: SetupWishes, setup: Setup, features: readonly FeatureSetup[]) {
@@ -95,13 +98,14 @@ export class HostSetup implements SetupHooks {
     return isFounding && choices[flag] === undefined
   }
 
-  /** Looks at what this host can have besides the given flags, and changes nothing. `select` makes the list from the offers of the features. */
+  /** Looks at what a host without other members can have besides the given flags, and changes nothing. `select` makes the list from the offers of the features. */
   async propose(
     isFounding: boolean,
     { listen, advertise }: MeshPlace,
     select: (offers: readonly SetupOffer[]) => readonly SetupOffer[],
   ): Promise<Proposal> {
     const { config } = this.#setup.installation
+    this.#isBare = !isFounding && isEmpty(await presentChoices(this.#setup, this.#features))
     const host = this.#host(config, config, isFounding)
     const resolved = await resolveHost(advertise.host).catch((): readonly string[] => [])
     const advertised = resolved.find(isIPv4) ?? resolved[0] ?? advertise.host
@@ -207,7 +211,7 @@ export class HostSetup implements SetupHooks {
     }
     const settings: SettingValues = Object.assign({}, ...plans.map((plan) => plan.settings))
     await installation.edited(settings)
-    if (isFounding) {
+    if (host.isNewCluster) {
       const defaults = [...this.#features, ...plans].map((each) => each.defaults)
       cluster = withDefaults(cluster, own, Object.assign({}, ...defaults))
     } else if (this.#setup.unit === null && cluster.changes.length > 0) {
@@ -236,7 +240,8 @@ export class HostSetup implements SetupHooks {
   #host(config: Config, before: Config, isFounding: boolean): SetupHost {
     const { installation, unit, say } = this.#setup
     const { isProposed = false } = this.#wishes
-    return { config, before, isFounding, isProposed, file: installation.file, unit, say, change: this.change }
+    const cluster = { isFounding, isNewCluster: isFounding || this.#isBare }
+    return { config, before, ...cluster, isProposed, file: installation.file, unit, say, change: this.change }
   }
 
   async #setInCluster(work: () => Promise<void>): Promise<void> {

@@ -8,13 +8,13 @@ const FLAG = 'all-entrances'
 
 /** Proposes all hosts as entrances for a new cluster that cannot have a floating address. */
 export async function offer(
-  { isFounding, config }: SetupHost,
+  { isNewCluster, config }: SetupHost,
   { addresses, given }: OfferContext,
 ): Promise<SetupOffer | null> {
   const { found } = config.origin
   const isDecided =
     'address' in given || config.addresses.floating.length > 0 || found.has('public_dns.entrances')
-  if (!isFounding || isDecided || !cannotFloat(addresses)) return null
+  if (!isNewCluster || isDecided || !cannotFloat(addresses)) return null
   const ttl = found.has('public_dns.ttl') ? '' : ` (TTL ${SHORT_TTL_SECONDS} s)`
   const when = optionsOf(config, PUBLIC_DNS_SETTINGS) === null ? ', once you give the cluster a zone' : ''
   return { flag: FLAG, needs: 'traefik', effect: `public DNS points to every healthy host${ttl}${when}` }
@@ -30,7 +30,7 @@ export async function plan(choices: SetupChoices, host: SetupHost): Promise<Setu
         host.say(
           'No DNS record is written until the cluster has a zone and its credential: see "Public DNS failover" in the manual.',
         )
-      if (!host.isFounding && !host.config.origin.found.has('public_dns.ttl')) host.say(SHORT_TTL_ADVICE)
+      if (!host.isNewCluster && !host.config.origin.found.has('public_dns.ttl')) host.say(SHORT_TTL_ADVICE)
     },
   }
 }

@@ -23,10 +23,10 @@ const RANGE = 'providers.reach.range'
 
 /** Proposes tunnels only for a new cluster on a server with a public address. */
 export async function offer(
-  { isFounding, config }: SetupHost,
+  { isNewCluster, config }: SetupHost,
   { addresses }: OfferContext,
 ): Promise<SetupOffer | null> {
-  if (!isFounding || !facesInternet(addresses) || config.origin.found.has('providers.reach.tunnels_only'))
+  if (!isNewCluster || !facesInternet(addresses) || config.origin.found.has('providers.reach.tunnels_only'))
     return null
   return {
     flag: 'tunnels-only',

@@ -148,7 +148,7 @@ async function planContainer(
   await readSecret(host.config)
   // `init` turns retries on, unless the configuration says otherwise.
   const retries =
-    options.retries || (host.isFounding && !host.config.origin.found.has('providers.traefik.retries'))
+    options.retries || (host.isNewCluster && !host.config.origin.found.has('providers.traefik.retries'))
   const routes = { version: options.version, retries }
   const version = releaseInTag(image)
   checkRelease(image, version, routes)

@@ -10,12 +10,12 @@ import { inProcess } from '../run.ts'
 t.test('what init proposes depends on the addresses of the host', async (t) => {
   const file = join(t.testdir({ 'c.yaml': '{}' }), 'c.yaml')
   const config = loadConfig({ file, flags: {}, env: {}, hostname: 'n1', onWarning: () => {} })
-  const proposed = async (advertised: string, networks: string, { given = {}, isFounding = true } = {}) => {
+  const proposed = async (advertised: string, networks: string, { given = {}, isNewCluster = true } = {}) => {
     const own = networks
       .split(' ')
       .map((cidr) => ({ address: cidr.split('/')[0], bits: Number(cidr.split('/')[1]) }))
     const offers = [tunnels, entrances].map((offer) =>
-      offer({ config, isFounding }, { given, addresses: { advertised, own } }),
+      offer({ config, isNewCluster }, { given, addresses: { advertised, own } }),
     )
     return (await Promise.all(offers)).flatMap((each) => each?.flag ?? []).join(' ')
   }
@@ -32,7 +32,7 @@ t.test('what init proposes depends on the addresses of the host', async (t) => {
   t.equal(await proposed('192.168.1.5', '192.168.1.5/24 3ffe::1/64'), '', 'a home with IPv6')
   t.equal(await proposed('100.64.0.1', '192.168.1.5/24 100.64.0.1/32'), '', 'a home with Tailscale')
   t.equal(await proposed('11.0.0.1', '11.0.0.1/24', { given: { address: '11.0.0.9' } }), 'tunnels-only')
-  t.equal(await proposed('11.0.0.1', '11.0.0.1/24', { isFounding: false }), '')
+  t.equal(await proposed('11.0.0.1', '11.0.0.1/24', { isNewCluster: false }), '')
 
   const choices = { 'tunnels-only': true, 'all-entrances': true } as const
   const flagged = withFlags(
