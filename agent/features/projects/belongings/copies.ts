@@ -23,11 +23,13 @@ export function copyBelongings(record: Project, replacement: Replacement): reado
   const { hasLocalData, isSingle, pinnedHosts } = modeOf(record)
   const { move } = record
   const hosts = pinnedHosts ?? copiesOf(record).map(({ node }) => node)
+  const standby = standbyWithCopy(record, cluster)
+  const isCopied = standby !== null && standby !== name
   const needed = (...steps: readonly string[]): Belonging[] => [
     {
       kind: hasLocalData ? 'data' : 'copy',
       state: 'needed',
-      text: `${hasLocalData ? 'the data' : 'a copy'} of "${addressOf(record)}"${record.wanted === 'stopped' ? ', which is stopped' : ''}`,
+      text: `${hasLocalData ? 'the data' : 'a copy'} of "${addressOf(record)}"${record.wanted === 'stopped' ? ', which is stopped' : ''}${isCopied ? `, apart from the standby's copy on ${standby}` : ''}`,
       steps,
     },
   ]
@@ -55,7 +57,6 @@ export function copyBelongings(record: Project, replacement: Replacement): reado
     copiesOf(record).some((copy) => copy.node !== name && serves(record, copy, cluster))
   )
     return []
-  const standby = standbyWithCopy(record, cluster)
   if (!isAlive && standby !== null)
     return needed(
       `make sure that ${name} is off, and go on with the copy on ${standby}: \`sudo constellation projects takeover ${addressOf(record)}\``,

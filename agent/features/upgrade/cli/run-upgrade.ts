@@ -105,13 +105,16 @@ function refusalLines({ version, refusals, obstacles, leftOut, stopped }: Upgrad
   const areAllLeftOut = version === null && refusals.length === 0
   const reasons = [...reasonLines(areAllLeftOut ? leftOut : refusals), ...obstacles]
   const ways = [
+    refusals.length > 0
+      ? 'Repeat the command with a release that the hosts accept, or when the reason is gone.'
+      : 'Repeat the command when that has changed.',
     ...(version !== null && refusals.length > 0 ? ['`--skip NODE` leaves a host out.'] : []),
     ...(stopped === undefined ? [] : ['`--abort` gives the stopped upgrade up.']),
   ]
   return [
     `constellation: the upgrade cannot ${stopped === undefined ? 'start' : 'go on'}, and nothing was installed`,
     ...reasons.map((line) => `  ${line}`),
-    ['Repeat the command when that has changed.', ...ways].join(' '),
+    ways.join(' '),
   ]
 }
 

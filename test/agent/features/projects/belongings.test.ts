@@ -47,6 +47,7 @@ t.test('the data of a dead host come from the standby, and never begin empty', a
   const { protect, recorded, follow, lose, record } = await setUp(t)
   await protect()
   t.match(await recorded('n1'), [{ steps: [/projects move shop n3`/] }], 'the standby can stay')
+  t.equal((await recorded('n1'))[0].text, `the data of "shop", apart from the standby's copy on n2`)
   lose('n1')
   await follow((await recorded('n1'))[0].steps[0])
   t.has(record().move, { kind: 'forced-takeover', to: 'n2' })

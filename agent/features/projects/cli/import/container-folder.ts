@@ -123,10 +123,16 @@ export async function importContainer(
       : [
           `${name} is as before. Check the file, and then replace the container with the project:`,
           ...result.commands.map((each) => `  ${each}`),
+          'Once the project works, remove the former container, which would keep it from getting a standby. Its data stay:',
+          `  sudo docker rm ${shellQuote(formerName(name))}`,
         ]),
     '',
   ])
   return { ...result, refusal: null }
+}
+
+function formerName(name: string): string {
+  return `${name}-before-import`
 }
 
 /** Returns the commands that put the container aside and deploy its successor. Its `container_name` keeps a deploy from starting beside it. */
@@ -136,7 +142,7 @@ function switchCommands(
   { HostConfig, Image }: Inspection,
   folder: string,
 ): string[] {
-  const old = `${name}-before-import`
+  const old = formerName(name)
   const aside = HostConfig.AutoRemove
     ? // Docker deletes the anonymous volumes of a container with `--rm` when it stops, unless another container has them too.
       [
