@@ -12,6 +12,7 @@ import { staticConfig } from '../../../agent/features/traefik/setup/static-confi
 import { readCopies } from '../../../agent/security/secrets/copies-file.ts'
 import { kindOf } from '../../../agent/security/secrets/names.ts'
 import { unseal } from '../../../agent/security/secrets/seal.ts'
+import { isOlder } from '../../../providers/traefik/syntax/schema-node.ts'
 import { FakeCa, lostRequest } from '../../providers/certificates/acme/fake-ca/fake-ca.ts'
 import { makeCa } from '../../providers/certificates/test-ca.ts'
 import { until } from '../../until.ts'
@@ -21,6 +22,7 @@ import { Cluster } from '../cluster.ts'
 import { runCommand, startCommand } from '../command.ts'
 import { ask } from '../http.ts'
 import { register, startApp } from '../polls/site.ts'
+import { RELEASE } from '../traefik-release.ts'
 import { piecesOf, piecesOfKey, secretsIn } from './search.ts'
 
 const base64 = (data: string | Buffer): string => Buffer.from(data).toString('base64')
@@ -264,6 +266,7 @@ t.test('private keys stand nowhere in clear text', { timeout: 170_000 }, async (
   )
   t.match(lines.rest?.join('\n'), /Adding certificate for domain\(s\) ordered.example.com/)
   t.strictSame(found(lines.rest?.join('\n') ?? ''), [], 'the log of Traefik')
-  // Nothing in Traefik's configuration hides a header of its polls. The docs and `setup` warn of that.
-  t.strictSame(found(lines.start?.join('\n') ?? ''), ['secret of n1'], 'but for its own configuration')
+  // An older Traefik cannot hide the headers of its polls. The docs warn of that.
+  const logged = isOlder(RELEASE, '3.7.20') ? ['secret of n1'] : []
+  t.strictSame(found(lines.start?.join('\n') ?? ''), logged, 'but for its own configuration')
 })

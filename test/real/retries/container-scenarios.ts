@@ -4,8 +4,9 @@ import { Cluster } from '../cluster.ts'
 import { RealEngine } from '../docker/engine.ts'
 import { HOST_ADDRESS } from '../docker/own-namespace.ts'
 import { register } from '../polls/site.ts'
+import { RELEASE } from '../traefik-release.ts'
 import { counting } from './copies.ts'
-import { failures, RELEASE, startTraefik, visit, visits } from './traefik.ts'
+import { failures, startTraefik, visit, visits } from './traefik.ts'
 
 /** Like most applications, it listens only a while after its start, and closes its port before it ends. */
 const APP = `sleep 1; httpd -f -p 80 -h /www & trap 'kill $!; sleep 0.5; exit 3' TERM; wait`

@@ -4,8 +4,8 @@ import type { Server } from 'node:net'
 import type { Test } from 'tap'
 import { renderTraefik } from '../../../providers/traefik/document/render.ts'
 import { FakeCatalog, instance } from '../../providers/traefik/fixtures.ts'
+import { RELEASE } from '../traefik-release.ts'
 import { drop } from './network.ts'
-import { RELEASE } from './traefik.ts'
 
 /** A copy of the service `web`. */
 export interface Copy {

@@ -9,9 +9,10 @@ import { isOlder } from '../../../providers/traefik/syntax/schema-node.ts'
 import { certificate } from '../../discovery/health/certificate.ts'
 import { safety } from '../../safety.ts'
 import { until } from '../../until.ts'
+import { RELEASE } from '../traefik-release.ts'
 import { type Counting, counting, documentOf, dropping, listening, refusing } from './copies.ts'
 import { drop, slowLink } from './network.ts'
-import { ENTRANCE, failures, RELEASE, traefikWithDocuments, type Visit, visit, visits } from './traefik.ts'
+import { ENTRANCE, failures, traefikWithDocuments, type Visit, visit, visits } from './traefik.ts'
 
 const BALANCER = 'traefik.http.services.web.loadbalancer'
 const needs = (release: string) => ({ skip: isOlder(RELEASE, release) && `needs Traefik ${release}` })

@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer, type OutgoingHttpHeaders, request } from 'node:http'
 import type { Readable } from 'node:stream'
@@ -10,10 +10,6 @@ import { until } from '../../until.ts'
 /** Where visitors come in. The tests have a network namespace of their own, so the ports are free. */
 export const ENTRANCE = { host: '127.0.0.1', port: 8000 }
 const PROVIDER_PORT = 8001
-
-/** Release of the Traefik on the PATH, such as "3.7.1". Put another one there to try that. */
-export const RELEASE =
-  /^Version:\s+v?(\S+)/m.exec(execFileSync('traefik', ['version'], { encoding: 'utf8' }))?.[1] ?? ''
 
 /** Starts a Traefik that polls this URL, until the end of the test. */
 export function startTraefik(t: Test, endpoint: string, ...flags: readonly string[]): void {

@@ -45,7 +45,7 @@ export const HTTP_01_CODES = {
   'challenge-redirect-fails': {
     ...KIND,
     meaning:
-      'Port 80 redirects a challenge to where it is not answered: another port, a TCP router, or HTTPS that demands a client certificate.',
+      'Port 80 redirects a challenge to where it is not answered: another port, a TCP router, or HTTPS with TLS options of its own, such as client certificates.',
     remedy: `Set ${BYPASS} of that Traefik and restart it, so that challenges are not redirected.`,
   },
   'challenge-sni-strict': {

@@ -29,9 +29,9 @@ const HEADER =
 const CUSTOM = `# Your own static configuration of Traefik. \`sudo constellation setup --traefik\` lays it over traefik.yml.
 # The container sees this folder as ${CONTAINER.configFolder}, keeps ${CONTAINER.dataFolder} in a volume, and gets the variables of custom.env.
 #
-# This example sends every visitor from HTTP to HTTPS:
+# This example sends every visitor from HTTP to HTTPS, but not the challenges of a certificate authority:
 #
-# entryPoints: { web: { http: { redirections: { entryPoint: { to: websecure } } } } }
+# entryPoints: { web: { allowACMEByPass: true, http: { redirections: { entryPoint: { to: websecure } } } } }
 `
 /** Takes out the settings that need the entry point `traefik`. */
 const WITHOUT_ENTRY_POINT = { metrics: null, providers: { http: { headers: { [PING_PORT_HEADER]: null } } } }

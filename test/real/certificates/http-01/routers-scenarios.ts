@@ -9,10 +9,12 @@ import { ChallengeListeners } from '../../../../providers/certificates/http-01/l
 import { probeTraefik } from '../../../../providers/certificates/http-01/probe.ts'
 import { challengeObjects, templatesFor } from '../../../../providers/certificates/http-01/routers.ts'
 import type { JsonObject } from '../../../../providers/traefik/syntax/json.ts'
+import { isOlder } from '../../../../providers/traefik/syntax/schema-node.ts'
 import { bodyWith } from '../../../../providers/traefik/view/additions.ts'
 import { makeCa } from '../../../providers/certificates/test-ca.ts'
 import { until } from '../../../until.ts'
 import { HOST_ADDRESS } from '../../docker/own-namespace.ts'
+import { RELEASE } from '../../traefik-release.ts'
 import { startCa } from './ca.ts'
 import {
   BYPASS,
@@ -114,6 +116,7 @@ const passthrough = (rule: string) => ({
   through: { rule, service: 'behind', entryPoints: ['websecure'], tls: { passthrough: true } },
 })
 const MUTUAL = { tls: { options: { mutual: { clientAuth: { clientAuthType: 'RequireAnyClientCert' } } } } }
+const MODERN = { tls: { options: { mutual: { minVersion: 'VersionTLS13' } } } }
 const mutual = { shop: { rule: RULE, service: 'app', tls: { options: 'mutual@file' } } }
 const fault = (code: string, seen: RegExp) => ({ code: `challenge-${code}`, seen })
 
@@ -195,9 +198,11 @@ const SET_UPS: readonly (readonly [string, Site, string | object])[] = [
   ],
   [
     'a redirection to other TLS options',
-    { flags: REDIRECT, http: mutual, file: { tls: { options: { mutual: { minVersion: 'VersionTLS13' } } } } },
-    'served',
+    { flags: REDIRECT, http: mutual, file: MODERN },
+    // From this release on, Traefik refuses a request whose router has other TLS options than its connection.
+    isOlder(RELEASE, '3.7.2') ? 'served' : fault('redirect-fails', /answers 421/),
   ],
+  ['those with allowACMEByPass', { flags: [...REDIRECT, BYPASS], http: mutual, file: MODERN }, 'served'],
   [
     'a listener that Traefik does not reach',
     { listenerUrl: 'http://127.0.0.1:1' },
@@ -222,7 +227,8 @@ await t.test(
     await open('a', 'b')
     t.same([await look('a'), await look('b')], ['served', 'served'])
     t.equal(await visit(`https://${NAME}/.well-known/acme-challenge/c`), '200 app')
-    t.notMatch(log(), /constellation|ERR/)
+    // Newer releases say this of every transport, also of their own and of those that carry plain HTTP.
+    t.notMatch(log().replaceAll(/.*not post-quantum.*/g, ''), /constellation|ERR/)
   },
 )
 
