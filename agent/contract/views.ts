@@ -230,6 +230,8 @@ export interface ProjectStanding {
   readonly gaps: readonly string[]
   /** Set while its standby would take over by itself. */
   readonly armed?: { readonly holder: string; readonly standby: string }
+  /** Set if it has confirmed writes. */
+  readonly confirms?: { readonly holder: string; readonly standby: string }
 }
 
 /** A published port of a project at one address. */

@@ -151,7 +151,29 @@ function restartEffects(
     if (holder === undefined || needed.includes(holder)) return []
     return `"${name}" stays on ${holder.name}, unless that agent is away for ${PROJECT_TIMING.absenceMs / 1000} s. Then ${armed?.standby} takes it over.`
   })
-  return [...general, ...(needed.length > 0 ? quorum : []), ...takeovers]
+  return [
+    ...general,
+    ...(needed.length > 0 ? quorum : []),
+    ...takeovers,
+    ...writeEffects(restarting, projects),
+  ]
+}
+
+function writeEffects(
+  restarting: readonly KnownHost[],
+  projects: readonly ProjectStanding[],
+): readonly string[] {
+  const restarts = (node: string): boolean => restarting.some(({ name }) => name === node)
+  return projects.flatMap(({ name, confirms }) => {
+    if (confirms === undefined) return []
+    const { holder, standby } = confirms
+    return [
+      restarts(holder) &&
+        `"${name}" answers no request while the agent of ${holder} restarts, and its writes then wait until ${holder} copies them again.`,
+      restarts(standby) &&
+        `While the agent of ${standby} restarts, "${name}" acknowledges writes that only ${holder} has.`,
+    ].filter((line) => line !== false)
+  })
 }
 
 function secondTryLine({ name, release }: Participant): string {

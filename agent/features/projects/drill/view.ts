@@ -74,9 +74,15 @@ export function projectStandings(cluster: Cluster): readonly ProjectStanding[] {
         ? standbyGaps(record, cluster)
         : []),
     ]
-    const { state, node: standby = null } = record.standby ?? {}
-    const isArmed = state === 'armed' && standby !== null
-    return { name, gaps, ...(isArmed && { armed: { holder: dataHolderOf(record), standby } }) }
+    if (!isPooled(record) || record.standby.node === null) return { name, gaps }
+    const { state, node: standby, writes } = record.standby
+    const pair = { holder: dataHolderOf(record), standby }
+    return {
+      name,
+      gaps,
+      ...(state === 'armed' && { armed: pair }),
+      ...(writes !== undefined && { confirms: pair }),
+    }
   })
 }
 

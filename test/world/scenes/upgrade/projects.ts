@@ -9,6 +9,7 @@ import type { Server } from '../../cluster.ts'
 import { told } from '../../operator.ts'
 import { dockerOf } from '../../programs/docker/docker.ts'
 import { TRAEFIK_FILE } from '../routes/site.ts'
+import { through, withConfirmingLedger } from '../standby/confirming.ts'
 import { ledgerFile, ON_THE_PAIR, withArmedLedger, withLedger } from '../standby/ledger.ts'
 import { FILE, Fleet, UPGRADE, withFleet } from './fleet.ts'
 
@@ -47,6 +48,17 @@ t.test('an upgrade under a writer loses nothing, moves nothing, and ends with ea
     },
     ['--traefik'],
   )
+})
+
+t.test('the plan names the gaps of confirmed writes, and the upgrade loses none of them', async (t) => {
+  await withConfirmingLedger(async (ledger) => {
+    const [n1] = new Fleet(ledger.servers).servers
+    const { code, err } = await ledger.whileWriting(() => n1.run(UPGRADE), through(n1))
+    t.equal(code, 0)
+    t.match(err, '"shop" answers no request while the agent of n2 restarts')
+    t.match(err, 'While the agent of n3 restarts, "shop" acknowledges writes that only n2 has.')
+    t.strictSame(await ledger.takeLost(), [], safety('no row is lost'))
+  })
 })
 
 t.test('a stopped Traefik stays stopped, and takes no visitors from the one that is replaced', async (t) => {
