@@ -2,7 +2,7 @@
 import t from 'tap'
 import { until } from '../../../until.ts'
 import { Server } from '../../cluster.ts'
-import { onTerminal } from '../../operator.ts'
+import { onTerminal, shows } from '../../operator.ts'
 import { APP, APPLICATION } from '../../programs/application.ts'
 import { dockerOf } from '../../programs/docker/docker.ts'
 import { registryOf } from '../../programs/docker/registry.ts'
@@ -72,6 +72,19 @@ t.test(
     })
   },
 )
+
+t.test('without a leader, an import fails and says that nothing has changed', async (t) => {
+  await simulate(async (world) => {
+    const site = await UsedServer.found(world, 3)
+    const shop = await site.compose('shop', WITH_VOLUME)
+    const before = containersOf(shop)
+    for (const { host } of site.servers.slice(1)) host.powerOff()
+    await shows(site.n1, 'status', /1 of 3 voters answer/)
+    for (const words of ['', '--all', 'shop'])
+      t.match(await site.import(words), { code: 1, text: /no leader.*Nothing was planned or changed/ }, words)
+    t.strictSame(containersOf(shop), before)
+  })
+})
 
 t.test('a project that fails is as before, and the next one has its turn', async (t) => {
   await simulate(async (world) => {

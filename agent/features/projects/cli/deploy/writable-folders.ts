@@ -4,6 +4,7 @@ import { type Amendment, adding } from '../../../../../providers/projects/model/
 import { without } from '../../../../../providers/projects/model/record.ts'
 import { isAboutDifference } from '../../../../../providers/projects/spec/note-kinds.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
+import { NO_LEADER, noLeaderForPlan } from '../../../../cli/no-leader.ts'
 import type { DeployAnswer, DeployPlan, Refusal } from '../../contract/deploy/plan.ts'
 import type { DeployRequest, ProjectFollowRequest } from '../../contract/deploy/request.ts'
 import { call, isRefusedAs } from '../calls.ts'
@@ -23,6 +24,7 @@ export async function sendDeploy(
   try {
     return await call<DeployAnswer>(api, url, { method: 'PUT', json })
   } catch (error) {
+    if (json.dryRun && isRefusedAs(error, NO_LEADER)) throw noLeaderForPlan()
     const isMalformed = isRefusedAs(error, 'HTTP_BAD_REQUEST')
     if (!isMalformed || !('bundle' in json) || !(json.writableFolders ?? json.notes)) throw error
     const { plan, project } = await sendDeploy(api, url, without(json, 'writableFolders', 'notes'))

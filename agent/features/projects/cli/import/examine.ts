@@ -7,8 +7,9 @@ import { adviceOf, CodedError } from '../../../../../runtime/errors.ts'
 import { listed } from '../../../../../runtime/words.ts'
 import type { ApiClient } from '../../../../cli/api-client.ts'
 import type { CliIo } from '../../../../cli/io.ts'
+import { NO_LEADER } from '../../../../cli/no-leader.ts'
 import type { DeployPlan, Refusal } from '../../contract/deploy/plan.ts'
-import { pathOf } from '../calls.ts'
+import { isRefusedAs, pathOf } from '../calls.ts'
 import { DeployCommandLine } from '../deploy/command-line.ts'
 import { deployCommand } from '../deploy/deploy-command.ts'
 import { prepareDeploy } from '../deploy/request.ts'
@@ -88,8 +89,9 @@ export async function examine(host: ImportHost, project: Workload, output = proj
       const { where, message, remedy } = remarkOf(error)
       return refused({ where, message: String(message), remedy: String(remedy) })
     }
-    // Without the right to deploy, every project would be refused for the same reason.
-    if (!(error instanceof CodedError) || error.code === 'CLI_DENIED') throw error
+    // Without a leader or the right to deploy, every project would be refused for the same reason.
+    if (!(error instanceof CodedError) || error.code === 'CLI_DENIED' || isRefusedAs(error, NO_LEADER))
+      throw error
     const { problem: message, remedy } = adviceOf(error)
     return refused({ where: null, message, remedy })
   }
