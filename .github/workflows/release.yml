@@ -14,7 +14,7 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     # The image takes its libraries from the apt sources of the machine, which must be Debian's.
-    container: node:22-bookworm
+    container: node:26-bookworm
     timeout-minutes: 60
     environment: release
     permissions:
