@@ -4,6 +4,7 @@ import type { Project } from './project.ts'
 import { copiesOf, versionOf, without } from './record.ts'
 import { snapshotsIn } from './snapshots.ts'
 import type { DataEpoch, Standby } from './standby.ts'
+import type { Version } from './version.ts'
 
 const EPOCHS_KEPT = 10
 const RETIRED_KEPT = 5
@@ -60,7 +61,12 @@ export function allowsTakeover({ standby }: Pick<Project, 'standby'>): boolean {
 /** Tells whether the running version has no HTTP route, so that `--confirm-writes` can confirm nothing. A rollback can lead to that. */
 export function runsWithoutRoute(project: Project): boolean {
   const version = versionOf(project, copiesOf(project)[0]?.version ?? null)
-  return version?.shape.services.every(({ isRouted, isJob }) => !isRouted || isJob) === true
+  return version !== undefined && lacksRoute(version)
+}
+
+/** Tells whether no lasting service of a version has an HTTP route. */
+export function lacksRoute({ shape }: Version): boolean {
+  return shape.services.every(({ isRouted, isJob }) => !isRouted || isJob)
 }
 
 /** Tells whether a standby has begun to take over but does not run the project yet. It may have chosen its snapshot, so later writes would be lost. */

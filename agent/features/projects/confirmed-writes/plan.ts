@@ -1,8 +1,9 @@
 import { itemText } from '../../../../providers/projects/model/data-keys.ts'
 import type { Wording } from '../../../../providers/projects/model/errors.ts'
 import { addressOf } from '../../../../providers/projects/model/groups.ts'
+import { lacksRoute } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
-import { liveVersions } from '../../../../providers/projects/model/record.ts'
+import { liveVersions, versionOf } from '../../../../providers/projects/model/record.ts'
 import type { Cluster } from '../../../../providers/projects/schedule/cluster.ts'
 import { neededBy } from '../../../../providers/projects/schedule/dependencies.ts'
 import { isAutomatic } from '../../../../providers/projects/schedule/standby/takeover.ts'
@@ -71,6 +72,17 @@ export function lostConfirmations(
         ),
       ]
     : []
+}
+
+/** Says that a pending rollback takes away the last route whose writes are confirmed, which a deploy refuses to do; null if it does not. */
+export function unconfirmedByRollback(project: Project): string | null {
+  const [from, to] = [project.current, project.rollout?.to].map((number) =>
+    versionOf(project, number ?? null),
+  )
+  if (project.rollout?.step !== 'preparing' || !confirmsWrites(project) || !from || !to) return null
+  return lacksRoute(to) && !lacksRoute(from)
+    ? `"${addressOf(project)}" has no route, so its writes are not confirmed, and its standby does not take over by itself`
+    : null
 }
 
 /** Refuses the setting `confirm_writes` for a service group that has no HTTP route whose writes could wait for the standby. */

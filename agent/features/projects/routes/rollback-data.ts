@@ -12,6 +12,7 @@ import {
 } from '../../../../providers/projects/spec/mount-details.ts'
 import { HttpError } from '../../../http/base/errors.ts'
 import { refuseIf } from '../cluster/refusals.ts'
+import { unconfirmedByRollback } from '../confirmed-writes/plan.ts'
 
 /**
  * Returns the check that a rollback loses no data. Both versions' Compose files are read in advance, so that the check is synchronous and
@@ -49,6 +50,7 @@ export async function prepareDataCheck(
     const losses = new Set([
       ...changes.flatMap((each) => each.losses.map(({ message }) => message)),
       ...records.flatMap((each) => closedByRollback(each) ?? []),
+      ...records.flatMap((each) => unconfirmedByRollback(each) ?? []),
     ])
     if (losses.size > 0 && !acceptsLosses)
       throw new HttpError<'PRJ_LOSSES'>(

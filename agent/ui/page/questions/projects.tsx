@@ -39,7 +39,7 @@ export function projectOrder(api: Api, verb: keyof typeof ORDERS, name: string):
 export function rollBack(api: Api, name: string, to?: number, title?: string): Question {
   return {
     title: title ?? (to === undefined ? `End the update of ${name}?` : `Roll ${name} back to version ${to}?`),
-    says: 'The earlier files and images run again. What the application has changed in its data stays changed.',
+    says: 'The earlier files, images and domains apply again, so a domain that was added later no longer answers. What the application has changed in its data stays changed.',
     verb: 'Roll back',
     run: () =>
       post(api, name, 'rollback', { to }).then(
@@ -69,8 +69,8 @@ export function rollBackOfferingData(api: Api, name: string, to: number): Questi
 
 function acceptLosses(api: Api, name: string, to: number | undefined, losses: string): Question {
   return {
-    title: `Roll ${name} back without some of its data?`,
-    says: 'The data stay on their host.',
+    title: `Roll ${name} back despite these losses?`,
+    says: 'No data are deleted.',
     verb: 'Roll back',
     fields: (
       <>

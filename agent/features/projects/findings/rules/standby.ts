@@ -12,6 +12,7 @@ import {
   epochOf,
   isPooled,
   type PooledProject,
+  runsWithoutRoute,
 } from '../../../../../providers/projects/model/pooled.ts'
 import type { ChangeOutcome, Project } from '../../../../../providers/projects/model/project.ts'
 import { isRemoved } from '../../../../../providers/projects/model/record.ts'
@@ -234,7 +235,10 @@ export function findUnprotectedWrites(facts: ProjectFacts): readonly Finding[] {
     return []
   const what = `the writes of ${titleOf(project)} are not confirmed`
   const detail = standbyStatusOf(project, cluster)?.text ?? ''
-  return [reportOn(project, 'project-writes-unconfirmed', explained(what, detail))]
+  const remedy = runsWithoutRoute(project) && {
+    remedy: advice`Deploy it with a route, for example with ${inCode(setting('domains'))}, or with ${inCode(setTo('confirmWrites', false))}.`,
+  }
+  return [reportOn(project, 'project-writes-unconfirmed', { ...explained(what, detail), ...remedy })]
 }
 
 /** Reports that this host, the project's primary, blocks writes. Only the primary knows that, since it may lack the quorum to record it. */

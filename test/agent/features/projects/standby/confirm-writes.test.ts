@@ -68,6 +68,27 @@ t.test('the label comes with a new version, and stays through a rollback to an e
   t.match(record().assignments[0], { version: 3, holdsAnswers: true })
 })
 
+t.test(
+  'a rollback to a version without a route asks first, and the finding then names the way out',
+  async (t) => {
+    const { deploy, protect, record, settle, cli, change, context } = await site(t)
+    await protect()
+    await deploy('-d', WITH_DB.replace('traefik.enable=true', ''))
+    await settle()
+    await deploy('-d --confirm-writes', CHANGED)
+    await settle()
+    const asked = await cli('projects rollback shop -d')
+    t.match(flat(asked.out + asked.err), /has no route, so its writes are not confirmed.*--yes/)
+    t.equal(record().rollout, null)
+    t.match(await cli('projects rollback shop -d --yes'), { code: 0 })
+    await settle()
+    await change({ standby: { ...record().standby, writes: 'alone' } })
+    t.match(examineProject(record(), context.clusterOf()), [
+      { code: 'project-writes-unconfirmed', remedy: /^Deploy it with a route/ },
+    ])
+  },
+)
+
 t.test('a later deploy keeps the option and its state, and cannot drop the last route', async (t) => {
   const { deploy, record, cli } = await confirming(t)
   t.match((await deploy('--dry-run --confirm-writes')).out, /would change nothing/)
