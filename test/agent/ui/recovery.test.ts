@@ -1,7 +1,9 @@
 import t from 'tap'
+import type { PoolSnapshotList } from '../../../agent/features/projects/contract/standby.ts'
 import { matchCommand } from '../../../agent/ui/page/data/command-pattern.ts'
 import { ProcedureRun } from '../../../agent/ui/page/data/procedure.ts'
-import { ageScale } from '../../../agent/ui/page/data/restore-points.ts'
+import { ageScale, lastingSnapshots } from '../../../agent/ui/page/data/restore-points.ts'
+import { type PoolSnapshotKind, snapshotName } from '../../../providers/projects/model/snapshots.ts'
 import { TABLES } from '../tables.ts'
 
 const DAY_MS = 86_400_000
@@ -41,6 +43,29 @@ t.test('whoever leaves a dialog has not agreed, also to a question that comes la
     run.leave()
     t.equal(await run.ended, null)
   }
+})
+
+t.test('the time line offers no snapshot that the history is about to drop', async (t) => {
+  const at = (time: string) => Date.parse(`2027-01-01T12:${time}Z`)
+  const snapshot = (time: string, kind: PoolSnapshotKind = 'copy') =>
+    snapshotName({ epoch: 1, atMs: at(time), version: 1, kind })
+  const offered = (ids: string[], now: string) =>
+    lastingSnapshots({ snapshots: ids.map((id) => ({ id })) } as PoolSnapshotList, at(now)).snapshots.map(
+      ({ id }) => id,
+    )
+  const lasting = [
+    snapshot('00:59'),
+    snapshot('01:05', 'deploy'),
+    snapshot('01:58'),
+    snapshot('02:01', 'unsent'),
+  ]
+  const all = [snapshot('00:58'), ...lasting, snapshot('02:10'), snapshot('02:11')]
+  t.same(offered(all, '02:12'), lasting)
+  t.same(
+    offered(all, '03:00'),
+    [...lasting, snapshot('02:11')],
+    'the last of a minute comes when that is over',
+  )
 })
 
 t.test('the time line runs from the oldest point to now, and its labels keep apart', async (t) => {

@@ -1,3 +1,4 @@
+import { type PoolSnapshot, snapshotsIn } from '../../../../providers/projects/model/snapshots.ts'
 import { sizeText } from '../../../../runtime/text.ts'
 import { SNAPSHOT_KINDS } from '../../../features/projects/cli/words.ts'
 import type { ProjectDetail } from '../../../features/projects/contract/answers.ts'
@@ -84,6 +85,23 @@ export function restorePoints(
     ),
   )
   return [...ofBackups, ...ofPools].sort((a, b) => b.atMs - a.atMs)
+}
+
+/**
+ * Leaves out the periodic snapshots that may be gone within seconds, since only the last one of each minute is kept.
+ * @param readAtMs when the agent was asked
+ */
+export function lastingSnapshots(list: PoolSnapshotList, readAtMs: number): PoolSnapshotList {
+  const sent = snapshotsIn(list.snapshots.map(({ id }) => id)).filter(({ kind }) => kind !== 'unsent')
+  const minuteOf = (atMs: number): number => Math.floor(atMs / MINUTE_MS)
+  // The clock of the browser may be wrong, so it decides only about the newest snapshot.
+  const isPassing = ({ kind, epoch, atMs }: PoolSnapshot, next: PoolSnapshot | undefined): boolean =>
+    kind === 'copy' &&
+    (next
+      ? next.epoch === epoch && minuteOf(next.atMs) === minuteOf(atMs)
+      : minuteOf(atMs) === minuteOf(readAtMs))
+  const passing = new Set(sent.filter((each, at) => isPassing(each, sent[at + 1])).map(({ name }) => name))
+  return { ...list, snapshots: list.snapshots.filter(({ id }) => !passing.has(id)) }
 }
 
 /** Places ages on a line from 0 for the oldest to 1 for now. It is logarithmic, because backups and snapshots thin out with their age. */

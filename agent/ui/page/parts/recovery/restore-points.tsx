@@ -6,7 +6,7 @@ import type { PoolSnapshotList } from '../../../../features/projects/contract/st
 import { type Api, url } from '../../data/api.ts'
 import { type Question, useApp } from '../../data/app.ts'
 import { useLoad } from '../../data/load.ts'
-import { LIST_MS_MAX, type RestorePoint, restorePoints } from '../../data/restore-points.ts'
+import { LIST_MS_MAX, lastingSnapshots, type RestorePoint, restorePoints } from '../../data/restore-points.ts'
 import { useMay } from '../../data/rights.ts'
 import { clock, counted, joined } from '../../data/words.ts'
 import { usePlace } from '../../place.ts'
@@ -119,8 +119,9 @@ function usePoints(project: ProjectDetail) {
     on: useApp().live.beats,
     restMs: SNAPSHOTS_REST_MS,
     async read(api) {
+      const readAtMs = Date.now()
       const listOf = async (name: string) =>
-        [name, await api.get<PoolSnapshotList>(url`api/v1/projects/${name}/snapshots`)] as const
+        [name, lastingSnapshots(await api.get(url`api/v1/projects/${name}/snapshots`), readAtMs)] as const
       return new Map(await Promise.all(pooled.map(listOf)))
     },
   })
