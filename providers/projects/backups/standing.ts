@@ -8,9 +8,11 @@ import {
   type TaskResult,
   taskStateOf,
 } from '../../schedules/queue.ts'
+import { itemsText } from '../model/data-keys.ts'
 import { generationOf, parseGeneration } from '../model/generation.ts'
 import { dataHolderOf } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
+import { versionOf } from '../model/record.ts'
 import { type Cluster, isLost } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { needsRepair } from './damage.ts'
@@ -50,7 +52,7 @@ export function standingOf(
   const unreadable =
     peer !== null && isLost(cluster, peer) ? whyDown(cluster, peer) : failedCheckOf(task, records)?.text
   if (unreadable) return { state: 'unreadable', reason: unreadable }
-  const doubt = formerProjectDoubt(lastOk, task, cluster)
+  const doubt = formerProjectDoubt(lastOk, task, cluster) ?? laterDataDoubt(lastOk, task, cluster)
   if (doubt !== null) return { state: 'not-verified', reason: doubt }
   const standings = tasks.flatMap(
     (each) => (each.covers?.includes(task.key) && verifiedBy(each, queue)) || [],
@@ -80,6 +82,18 @@ function formerProjectDoubt(result: TaskResult, task: BackupTask, cluster: Clust
   if (record.versions[0]?.number === 1) return 'it is from before the project was removed and deployed anew'
   // The record has dropped its first version, so only the write history is left as a sign.
   return saved && 'it is older than all kept versions, and may be of a former project of this name'
+}
+
+/** Names the volumes and folders that the project has got since the version in a backup; null if there are none, or that version is no longer kept. */
+function laterDataDoubt({ facts }: TaskResult, task: BackupTask, cluster: Cluster): string | null {
+  const record = cluster.projects.find(({ name }) => name === task.record)
+  const [saved, present] = [Number(facts?.version), record?.current ?? null].map(
+    (number) => record && versionOf(record, number)?.shape.data,
+  )
+  const later = (present ?? []).filter(
+    ({ key, scope }) => scope === 'local' && saved?.every((each) => each.key !== key),
+  )
+  return later.length === 0 ? null : `it is of version ${facts?.version}, which lacks ${itemsText(later)}`
 }
 
 /** Tells whether the last verification has passed for the backup of a former project of the same name, and so says nothing about the present one. */

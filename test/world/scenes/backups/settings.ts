@@ -123,3 +123,25 @@ t.test(
     })
   },
 )
+
+t.test('a backup does not pass for verified once the project has a volume that it lacks', async (t) => {
+  await withLedger(2, async (ledger, [n1, n2]) => {
+    await ledger.open(n2)
+    await ledger.protect('n1', '--every never')
+    await ledger.deploy(ledgerFile({ environment: { MARK: 2 } }))
+    t.match(await n1.must('projects ledger'), /backup: succeeded/, 'another edit changes nothing')
+    const { services, volumes, ...rest } = ledgerFile()
+    await ledger.deploy({
+      ...rest,
+      services: { ...services, cache: app(1, { volumes: ['more:/more'] }) },
+      volumes: { ...volumes, more: {} },
+    })
+    t.match(
+      await n1.must('projects ledger'),
+      /backup: not verified .*it is of version 1, which lacks the volume "more"/,
+      safety('the backup is not called a success'),
+    )
+    await ledger.must('backup')
+    t.match(await n1.must('projects ledger'), /backup: succeeded/)
+  })
+})
