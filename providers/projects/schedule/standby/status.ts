@@ -166,14 +166,14 @@ function isFenced(project: PooledProject): boolean {
 
 /** Says how old the standby's copy of the data is, or which writes it lacks if the primary host has gone silent since. */
 export function copyText(project: PooledProject, cluster: Cluster): string {
-  const { node } = project.standby
+  const [{ node }, holder] = [project.standby, dataHolderOf(project)]
   const { copiedAtMs = null, currentEpoch = null } = poolReportOf(project, node, cluster) ?? {}
   // A report cannot be renewed without a quorum, so one that calls the copy current does not prove its age.
   if (copiedAtMs === null)
     return currentEpoch === null
       ? `${node} has no copy`
-      : `the copy on ${node} was current at its last report`
-  const [holder, ageMs] = [dataHolderOf(project), Math.max(0, cluster.nowMs - copiedAtMs)]
+      : `the copy on ${node} was current at its last report${statusOf(cluster, holder) === 'up' ? '' : ', and may lack later writes'}`
+  const ageMs = Math.max(0, cluster.nowMs - copiedAtMs)
   const silentMs = cluster.silentMsOf?.(holder)
   return silentMs === undefined || silentMs > ageMs
     ? `the copy on ${node} is ${lasting(ageMs)} old`

@@ -177,7 +177,10 @@ t.test('without a quorum, an old report does not make the copy seem young', asyn
     n1.host.powerOff()
     await sleep(120_000)
     const { out } = await n2.run('projects miniflux')
-    t.match(out, /Standby: +waiting: the copy on n2 was current at its last report/)
+    t.match(
+      out,
+      /Standby: +waiting: the copy on n2 was current at its last report, and may lack later writes/,
+    )
     t.match(out, LOSS)
   })
 })
