@@ -93,6 +93,18 @@ t.test('the headline is the summary of a finding, whatever its sentence holds', 
   t.equal(disk('the disk of /mnt/a: b has 1 MB left').headline, 'The disk of /mnt/a: b has 1 MB left.')
   const long = `the disk of ${'/a'.repeat(100)} has 1 MB left`
   t.strictSame([disk(long).headline, disk(long).detail], ['n1 needs a look.', long])
+  const down = `the project "shop" is down: n1 is away, and ${'the copy lacks writes, '.repeat(5)}`
+  t.has(about(finding('project-takeover-waits', { node: null, seen: down })), {
+    headline: 'The project "shop" is down.',
+    detail: down,
+  })
+})
+
+t.test('the failure of a project does not mark its living host', async (t) => {
+  const hosts = [{ id: 'a', name: 'n1', status: 'alive', maintenance: null, misses: null }]
+  const blocked = finding('project-writes-blocked', { node: 'n1', seen: 'the writes are blocked' })
+  const wordFor = (found) => judgeHosts({ raft, hosts, leases: [], findings: [found] })[0].word
+  t.same([wordFor({ ...blocked, project: 'shop' }), wordFor(blocked)], ['healthy', 'failure'])
 })
 
 t.test('why there is no leader is said once, also below a headline about something else', async (t) => {

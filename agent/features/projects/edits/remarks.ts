@@ -194,7 +194,7 @@ function idleChoices({ request, analysis, edits, editedPaths = [] }: DeployInqui
 }
 
 /** Refuses a deploy that would start with an empty bind folder: the user's folder has files, but they are neither sent nor on the hosts already. */
-function unshipped({ request, survey, edits }: DeployInquiry, project: Project | null): Refusal[] {
+function unshipped({ request, survey, edits, edit }: DeployInquiry, project: Project | null): Refusal[] {
   const homes: Project['homes'] = project?.homes ?? survey?.homes ?? []
   return (request.filledFolders ?? []).flatMap(({ key, where, message, remedy }): Refusal | [] => {
     const finding = edits?.findings.find((each) => each.key === key)
@@ -205,10 +205,11 @@ function unshipped({ request, survey, edits }: DeployInquiry, project: Project |
     if (finding?.kind === 'live' && finding.folder && project && modeOf(project).hasDataPerCopy) return []
     const caveat = `${shown(key)} counts as configuration, so this deploy and later ones copy its files to the host`
     const mayCopy = finding?.kind === 'unknown' && finding.hosts.length === 0
+    const toBeginEmpty = edit ? 'remove its files here' : `add --keep-live ${shellQuote(shown(key))}`
     return {
       where: where || null,
       message,
-      remedy: finding ? `${remedy}; to begin empty, add --keep-live ${shellQuote(shown(key))}` : remedy,
+      remedy: finding ? `${remedy}; to begin empty, ${toBeginEmpty}` : remedy,
       ...(mayCopy && { amendment: { ...adding('--overwrite', shown(key)), caveat } }),
     }
   })

@@ -31,7 +31,10 @@ export function judgeHosts({
   // Without a leader nobody can renew a lease, so its last holder has stopped its work.
   const inForce = raft.leader === null ? [] : leases
   const rows = hosts.map((host) => {
-    const finding = findings?.find(({ node, service }) => node === host.name && service === null)
+    // The trouble of a project has its own row, and must not make a living host look like a failed one.
+    const finding = findings?.find(
+      ({ node, service, project }) => node === host.name && service === null && project === undefined,
+    )
     const doubts = doubtsAbout(host, witnesses)
     const held = inForce
       .filter(({ holder, idle }) => holder === host.name && idle !== true)

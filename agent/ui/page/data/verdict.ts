@@ -84,7 +84,7 @@ function weight({ severity, code, service, fixes = [] }: Trouble): number {
 }
 
 function wordsFor(
-  { code, node, service, seen, summary = seen, detail }: Trouble,
+  { code, node, service, project, seen, summary = seen, detail }: Trouble,
   hosts: readonly HostRow[],
   services: readonly ServiceRow[],
 ): readonly [headline: string, detail: string] {
@@ -98,8 +98,12 @@ function wordsFor(
       `A label of ${subject ?? 'a container'} on ${node} has a mistake.`,
       service === null ? seen : (detail ?? seen),
     ]
-  if (summary.length > HEADLINE_CHARS_MAX) return [`${subject ?? node ?? 'The cluster'} needs a look.`, seen]
-  return [asHeadline(summary, hosts), detail ?? '']
+  if (summary.length <= HEADLINE_CHARS_MAX) return [asHeadline(summary, hosts), detail ?? '']
+  const [, outage] = /^(the project "[^"]+" is down): /.exec(summary) ?? []
+  return [
+    outage ? asHeadline(outage, hosts) : `${subject ?? project ?? node ?? 'The cluster'} needs a look.`,
+    seen,
+  ]
 }
 
 /** Typography only: a capital letter unless a name comes first, and a full stop. */

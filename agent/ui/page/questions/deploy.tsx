@@ -17,6 +17,13 @@ import { deployProgress } from './deploy-progress.ts'
 /** The agent may ask registries and all hosts for a plan, which takes minutes on an overloaded host. */
 export const PLAN_MS_MAX = 420_000
 
+const ON_OPTIONS = {
+  where: null,
+  message: 'The options with two dashes are those of `constellation deploy`.',
+  remedy:
+    'Here, use the switches on the summary, or the key of the same name below `x-constellation.deploy` in the Compose file.',
+}
+
 /** A deploy that a person has asked for. */
 export interface Deploy {
   readonly api: Api
@@ -59,10 +66,16 @@ export async function planDeploy(deploy: Deploy, lead = ''): Promise<Question | 
     })
   if (locked) return askPassword(deploy, locked, planWith)
   if (found) return offerRestore(deploy, answer.plan, found, planWith)
-  if (refusals.length > 0) throw new RefusedPlan(refusals)
+  if (refusals.length > 0)
+    throw new RefusedPlan(refusals.some(namesOption) ? [...refusals, ON_OPTIONS] : refusals)
   if (!changesNothing) return confirm(deploy, answer, lead)
   deploy.onAccepted?.(version)
   return `${deploy.name} already runs this.`
+}
+
+/** Tells whether a remedy names an option of `deploy` outside a whole command, as it does while the files hold no settings. */
+function namesOption({ remedy }: Refusal): boolean {
+  return / --[a-z]/.test(remedy.replace(/`[^`]*`/g, ''))
 }
 
 /** Marks in an env file would pass as part of a value that spans lines. */

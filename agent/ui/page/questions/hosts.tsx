@@ -7,9 +7,12 @@ import { Field } from '../parts/dialog.tsx'
 import { drainQuestion } from './procedures.ts'
 
 const ORDERS = {
-  Cordon: ['gets no new traffic and gives up its vote. Its containers keep running.', 'is cordoned'],
+  Cordon: [
+    'gets no new traffic, and hands its vote to a host without one, if there is any. Its containers keep running.',
+    'is cordoned',
+  ],
   Drain: [
-    'gets no new traffic, and gives up its vote and its leases. Projects that can move or have a standby leave it, and so do services that run once.',
+    'gets no new traffic, gives up its leases, and hands its vote to a host without one, if there is any. Projects that can move or have a standby leave it, and so do services that run once. Other projects stay.',
   ],
   Uncordon: ['gets traffic again, and may vote and hold leases.', 'is back in service'],
 } as const

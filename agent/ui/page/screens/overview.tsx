@@ -79,7 +79,7 @@ function Overview({
       {projects && <Await loaded={projects}>{(list) => <ProjectMap list={list} />}</Await>}
       {(!projects || shownHosts.length > 0) && <Hosts all={hosts} shown={shownHosts} />}
       {(!projects || services.length > 0) && (
-        <Section title="Services" note={tally(rows.value)}>
+        <Section title="Services" note={tally(services)}>
           <ServiceTable rows={services} first={ROWS} nameOf={shownName} />
         </Section>
       )}

@@ -65,6 +65,20 @@ export async function otherBeginnings(
     await ann.inspect(t, 'sops', looks)
   })
 
+  await t.test('a refusal that names an option of the command says where the page has it', SLOW, async () => {
+    const folder = folderWith('seeded', {
+      'compose.yaml': site("volumes: ['./data:/data']"),
+      'data/seed': 'one',
+    })
+    await ann.go('projects?tab=new')
+    await page.setInputFiles('[name=folder]', folder)
+    await ann.sees(/seed/, '.files')
+    await ann.press('Review and deploy')
+    await ann.sees(/with --on; to begin empty, remove its files here.*x-constellation.deploy/s, '.mistakes')
+    await ann.press('Discard')
+    await ann.confirm('Discard')
+  })
+
   await t.test('a template', SLOW, async (t) => {
     const folder = folderWith('template', {
       'template.toml': dollars(

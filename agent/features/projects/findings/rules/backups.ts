@@ -14,13 +14,14 @@ import {
 import { areAllOn, type BackupTask, savedGroupsOf } from '../../../../../providers/projects/backups/tasks.ts'
 import type { BackupTarget } from '../../../../../providers/projects/model/backups/policy.ts'
 import { type BackupPolicy, CLUSTER_POLICY } from '../../../../../providers/projects/model/backups/policy.ts'
+import type { Advice } from '../../../../../providers/projects/model/errors.ts'
 import { addressOf, groupsOf, projectOf } from '../../../../../providers/projects/model/groups.ts'
 import type { Project } from '../../../../../providers/projects/model/project.ts'
 import { isOnAll, isRemoved, liveVersions, without } from '../../../../../providers/projects/model/record.ts'
 import type { ProjectStore } from '../../../../../providers/projects/model/store.ts'
 import { withAddress } from '../../../../../providers/projects/model/wording.ts'
 import { type Cluster, isLost, nodeOf } from '../../../../../providers/projects/schedule/cluster.ts'
-import { advice, setTo } from '../../../../../providers/projects/spec/remedy.ts'
+import { advice, command, either, setTo } from '../../../../../providers/projects/spec/remedy.ts'
 import { parseTarget } from '../../../../../providers/restic/target.ts'
 import { overdueMs, type QueueState, taskStateOf } from '../../../../../providers/schedules/queue.ts'
 import { shellQuote } from '../../../../../runtime/shell-quote.ts'
@@ -171,7 +172,9 @@ function unreadable(policy: BackupPolicy, records: BackupRecords, cluster: Clust
         `the ${areOnlyOnesLost ? 'only ' : ''}backups of ${isOfCluster ? 'the cluster' : `the project "${name}"`} cannot be read`,
         withAddress({ address: target.address, text: reason }),
       ),
-      ...(areOnlyOnesLost && { remedy: `Bring their host back, or ${newTargetText(name, node, cluster)}.` }),
+      ...(areOnlyOnesLost && {
+        remedy: advice`Bring their host back, or ${newTargetText(name, node, cluster)}.`,
+      }),
     })
   })
 }
@@ -221,15 +224,20 @@ function besideData(
         node: null,
         subject: name,
         seen: `${node} has both the data of the project "${name}" and all its backups`,
-        remedy: `Also ${newTargetText(policy.name, node, cluster)}.${isOnAll(placement) ? '' : ' Or move the project.'}`,
+        remedy: advice`Also ${newTargetText(policy.name, node, cluster)}.${isOnAll(placement) ? '' : ' Or move the project.'}`,
       }),
     )
 }
 
-function newTargetText(policy: string, avoided: string, cluster: Cluster): string {
-  const { text, command, isDeploy } = adviseOnTargets(policy, { avoid: [avoided] }, cluster)
+function newTargetText(policy: string, avoided: string, cluster: Cluster): Advice {
+  const { text, command: line, isDeploy } = adviseOnTargets(policy, { avoid: [avoided] }, cluster)
   const checkout = `, after \`sudo constellation projects checkout ${policy} FOLDER\` has written its files`
-  return `${text}${isDeploy && isFolderLost(policy, cluster) ? checkout : ''}: \`${command}\``
+  const sentence = `${text}${isDeploy && isFolderLost(policy, cluster) ? checkout : ''}: \`${line}\``
+  const project = cluster.projects.find(({ name }) => name === policy)
+  const fix = isDeploy
+    ? command`deploy FOLDER --name ${policy}`
+    : command`projects backup ${policy} --to TARGET`
+  return either(sentence, sentence, project === undefined || (isDeploy && project.follows) ? [] : fix.fixes)
 }
 
 /** Tells whether all hosts from whose folders a project was deployed are down. */

@@ -20,6 +20,7 @@ export const OF_TEMPLATES: Readonly<Record<string, Entry>> = {
   'projects move NAME HOST [--existing] [--empty]': choice('Choose a host', projectLink),
   'projects scale NAME COPIES': choice('Choose the copies', projectLink),
   'projects backup NAME --to TARGET': choice('Choose a target', projectLink),
+  'deploy FOLDER --name NAME': choice('Edit the files', (name) => projectLink(name, 'files')),
   'projects data NAME --delete ID': choice('Choose what to delete', (name) => dataLink(name, 'old')),
   'projects data NAME': screenLink('Choose a project', 'projects'),
   'secrets set NAME': () => button('Set a secret', 'project:write', setSecret),

@@ -229,6 +229,18 @@ t.test('a new project is collected like a folder', async (t) => {
   t.notMatch(JSON.stringify(next.plan.notes), /has no files here/)
 })
 
+t.test('files in a data folder are refused with a remedy that the web UI can follow', async (t) => {
+  const { root } = await editingSite(t)
+  const changes = [
+    { path: 'compose.yaml', text: `${WEB}    volumes: [./data:/data]\n` },
+    { path: 'data/seed.txt', text: 'one' },
+  ]
+  const { plan } = (await root(`PUT ${URL}`, { base: null, changes, dryRun: true })).json()
+  t.match(plan.refusals, [
+    { message: /has files here, but is data/, remedy: /to begin empty, remove its files here$/ },
+  ])
+})
+
 t.test('a folder that becomes writable keeps its files, and an env file in one deletes none', async (t) => {
   const { deployFolder, save, bundle } = await editingSite(t)
   const compose = `${WEB}    env_file: site/app.env\n    volumes: [./site:/srv/site:ro]\n`

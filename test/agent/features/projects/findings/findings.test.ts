@@ -454,9 +454,13 @@ t.test('failed, overdue and unverified backups, and those beside their data', as
   t.match(found(ran('verify', false, good)), [{ code: 'project-backup-unverified' }])
   t.match(found(ran('backup', false), policyOf({}, '_cluster')), [{ code: 'cluster-backup-failed' }])
   t.same(found(ran('backup', false), policyOf({}, 'removed')), [])
-  t.match(found(good, policyOf({ address: `${home}:/mnt` })), [{ code: 'project-backup-same-host' }])
+  t.match(found(good, policyOf({ address: `${home}:/mnt` })), [
+    { code: 'project-backup-same-host', fixes: [{ template: { 2: 'backup', 5: 'TARGET' } }] },
+  ])
   world.project = { ...world.project, declared: { bundle: 'a', where: 'compose.yaml:9' } }
-  t.match(found(good, policyOf({ address: home })), [{ remedy: /`backup:` in the file/ }])
+  t.match(found(good, policyOf({ address: home })), [
+    { remedy: /`backup:` in the file/, fixes: [{ template: { 1: 'deploy', 2: 'FOLDER' } }] },
+  ])
   world.nowMs += DAY + 60 * MINUTE
   t.same(found(good), [], 'a backup may wait for its turn')
   world.nowMs += 120 * MINUTE
