@@ -3,8 +3,10 @@ import { isUnbuilt } from '../../../../providers/projects/builds/pins.ts'
 import type { Pinned } from '../../../../providers/projects/images/pin.ts'
 import { groupsOf } from '../../../../providers/projects/model/groups.ts'
 import { modeOf } from '../../../../providers/projects/model/mode.ts'
+import type { Project } from '../../../../providers/projects/model/project.ts'
 import { versionOf } from '../../../../providers/projects/model/record.ts'
 import type { PinnedImage, RegistryLogin } from '../../../../providers/projects/model/version.ts'
+import type { Node } from '../../../../providers/projects/schedule/cluster.ts'
 import { isAmong } from '../../../../providers/projects/schedule/eligibility.ts'
 import { hostPlatforms } from '../../../../providers/projects/updates/images.ts'
 import { badRequest } from '../../../http/base/errors.ts'
@@ -80,7 +82,15 @@ async function pin(inquiry: DeployInquiry, context: InquiryContext): Promise<Pin
   if (hosts.length === 0) return { images: {}, texts: {}, refusals: [] }
   const options = { previous: old?.versions.at(-1)?.images, signal }
   const followsUnbuilt = from !== null && from.build === undefined
-  const builds = { ...question, request, buildable, followsUnbuilt, namesHosts: asked !== undefined }
+  const builtFor = [...nodes, ...standbyHosts(inquiry, old, hosts, nodes)]
+  const builds = {
+    ...question,
+    nodes: builtFor,
+    request,
+    buildable,
+    followsUnbuilt,
+    namesHosts: asked !== undefined,
+  }
   return pinWithBuilds(context, names, builds, async (others) => {
     const kept = Object.entries(edit?.images ?? {}).filter(([name]) => others.includes(name))
     const unknown = others.filter((name) => !kept.some(([each]) => each === name))
@@ -98,6 +108,23 @@ async function pin(inquiry: DeployInquiry, context: InquiryContext): Promise<Pin
       },
     })
   })
+}
+
+/** Returns the hosts that need a built image only as the standby. If the cluster chooses that host, it can take one of the platform of `nodes`. */
+function standbyHosts(
+  { standby: { on, isWanted } }: DeployInquiry,
+  old: Project | undefined,
+  hosts: readonly Node[],
+  nodes: readonly string[],
+): readonly string[] {
+  if (!(isWanted ?? (on !== undefined || old?.standby?.isWanted))) return []
+  const named = on === undefined || on === 'any' ? old?.standby?.node : on
+  if (named) return [named]
+  const { own = [], others = [] } = Object.groupBy(hosts, ({ name }) =>
+    nodes.includes(name) ? 'own' : 'others',
+  )
+  const hasTwin = others.some(({ platform }) => own.some((each) => each.platform === platform))
+  return hasTwin ? [] : others.map(({ name }) => name)
 }
 
 /**

@@ -82,6 +82,25 @@ t.test('each platform gets an image, and the whole follows a part that a host ca
   t.strictSame(world.levels, [LEVEL.builds])
 })
 
+t.test('an image is also built for the platform of the standby', async (t) => {
+  const { deploy, world, record, change, folder } = await setUp(t)
+  const platforms = async (...flags: string[]) =>
+    (await deploy('--build', '--dry-run', ...flags)).out.match(/(?<=for linux\/)\w+/g)
+  write(folder, {
+    'compose.yaml':
+      'services: { web: { build: app, image: own, volumes: [data:/data] } }\nvolumes: { data: }',
+  })
+  world.nodes = [host('n1'), host('n2'), host('pi', { platform: 'linux/arm64' })]
+  t.same(await platforms('--on=n1', '--standby-on=pi'), ['amd64', 'arm64'])
+  t.same(await platforms('--on=n1', '--standby'), ['amd64'], 'n2 can be the standby')
+  t.same(await platforms('--on=pi', '--standby'), ['amd64', 'arm64'])
+  t.match(await deploy('--build', '--on=n1', '--standby-on=pi'), { code: 0 })
+  await change({ current: 1, rollout: null })
+  t.equal(record().standby?.node, 'pi')
+  write(folder, { 'app/page': 'page-2' })
+  t.same(await platforms(), ['amd64', 'arm64'], 'a later build keeps the standby fit')
+})
+
 t.test('every spelling of a built image means that image, also in a later version', async (t) => {
   const { deploy, record, change, folder } = await setUp(t)
   const names = () =>
