@@ -2,7 +2,7 @@ import { PROJECT_LEASES } from '../../../providers/guard/lease-names.ts'
 import { systemClock } from '../../../runtime/clock.ts'
 import { fieldsOf, rowsOf } from '../../../runtime/json.ts'
 import { wait } from '../../../runtime/wait.ts'
-import { counted } from '../../../runtime/words.ts'
+import { counted, listed } from '../../../runtime/words.ts'
 import { askBelongings, warningLines } from '../belongings.ts'
 import { awaitDnsDeparture } from '../dns-departure.ts'
 import { CliError } from '../errors.ts'
@@ -78,9 +78,23 @@ export async function drain(
 /** Warns of what the cluster still needs on a node that has been drained. */
 export async function leftBehindLines(api: AgentApi, name: string): Promise<readonly string[]> {
   return [
+    ...(await stayingLines(api, name)),
     ...warningLines(await askBelongings(api, name)),
     `If ${name} is to go for good, see what is left: \`sudo constellation what-if ${name}\``,
   ]
+}
+
+/** Names the projects that cannot leave a drained node. It says nothing if the caller may not list them, since the drain itself is done. */
+async function stayingLines(api: AgentApi, name: string): Promise<readonly string[]> {
+  const list = await api.expectJson('/api/v1/projects', { query: { reported: 'true' } }).catch(() => null)
+  const staying = rowsOf(fieldsOf(list).projects)
+    .filter(({ wanted, hosts }) => wanted === 'running' && [hosts].flat().includes(name))
+    .map((project) => cell(project.name))
+  return staying.length === 0
+    ? []
+    : [
+        `warning: ${name} still runs ${listed(staying)}. What has no copy on another host is down while ${name} is off.`,
+      ]
 }
 
 /** What a node still holds, as the end of a sentence; "" for nothing. */

@@ -338,6 +338,7 @@ export const ProjectDetail = Type.Object({
       ),
       images: Type.Record(Type.String(), Type.String(), { description: 'What each name was pinned to' }),
       secrets: Names,
+      domains: Type.Optional(texts('Those of the setting `domains`, if it has any')),
     }),
   ),
   groups: Type.Optional(

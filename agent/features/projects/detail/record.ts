@@ -92,7 +92,7 @@ export function projectDetail(
       ...(schedule && { schedule: schedule.cron }),
     })),
     data,
-    history: versions.map(({ number, at, by, cause, isForSecrets, images, secrets }) => ({
+    history: versions.map(({ number, at, by, cause, isForSecrets, images, secrets, shape }) => ({
       ...{ number, at, by, cause },
       ...(isForSecrets && { isForSecrets }),
       isCurrent: number === current,
@@ -101,6 +101,7 @@ export function projectDetail(
         Object.entries(images).map(([name, { digest, reference }]) => [name, digest ?? reference]),
       ),
       secrets: Object.keys(secrets),
+      ...(shape.routing && { domains: shape.routing.domains.map(({ name }) => name) }),
     })),
     outcomes: project.outcomes.map(outcomeOf),
   }

@@ -5,6 +5,7 @@ import type { BackupTaskStatus } from '../../../features/projects/contract/backu
 import { type Api, ApiError, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
 import { copiesOf } from '../data/projects.ts'
+import { listed } from '../data/words.ts'
 import { Field } from '../parts/dialog.tsx'
 import { dataRollbackQuestion } from './procedures.ts'
 
@@ -39,7 +40,7 @@ export function projectOrder(api: Api, verb: keyof typeof ORDERS, name: string):
 export function rollBack(api: Api, name: string, to?: number, title?: string): Question {
   return {
     title: title ?? (to === undefined ? `End the update of ${name}?` : `Roll ${name} back to version ${to}?`),
-    says: 'The earlier files, images and domains apply again, so a domain that was added later no longer answers. What the application has changed in its data stays changed.',
+    says: 'The earlier files, images and domains apply again. What the application has changed in its data stays changed.',
     verb: 'Roll back',
     run: () =>
       post(api, name, 'rollback', { to }).then(
@@ -52,15 +53,29 @@ export function rollBack(api: Api, name: string, to?: number, title?: string): Q
   }
 }
 
-/** A rollback of a project with a standby, whose snapshots can also bring back the data of that version. */
-export function rollBackOfferingData(api: Api, name: string, to: number): Question {
+/** A rollback to a version of the history. It names the domains that this version lacks, and with a standby it offers the data of that version. */
+export function rollBackTo(api: Api, project: ProjectDetail, to: number): Question {
+  const { summary, history, right, groups = [project] } = project
+  const { name } = summary
   const plain = rollBack(api, name, to)
+  const domainsOf = (version: number | null): readonly string[] =>
+    history.find(({ number }) => number === version)?.domains ?? []
+  const lost = domainsOf(summary.version).filter((domain) => !domainsOf(to).includes(domain))
   return {
     ...plain,
     fields: (
-      <label>
-        <input type="checkbox" name="data" /> Set its data back too. You see first what that loses
-      </label>
+      <>
+        {lost.length > 0 && (
+          <p class="warn">
+            Visitors will no longer reach it at {listed(lost)}, since version {to} does not have that.
+          </p>
+        )}
+        {right === 'write' && groups.some(({ standby }) => standby) && (
+          <label>
+            <input type="checkbox" name="data" /> Set its data back too. You see first what that loses
+          </label>
+        )}
+      </>
     ),
     run: async (field, form) =>
       field('data') ? dataRollbackQuestion(api, name, to) : ((await plain.run?.(field, form)) ?? ''),

@@ -64,6 +64,11 @@ t.test('a project is created, edited and deployed in the page', { timeout: 890_0
     t.match(await ann.deploy(), /Done.*shop.example.com/s)
     await ann.close()
     await serves('first tulip sesame')
+    await ann.tab('History')
+    await ann.press('Roll back to 1')
+    await ann.sees('no longer reach it at shop.example.com', 'dialog')
+    await ann.close()
+    await ann.tab('Summary')
 
     await ann.press('Turn on standby')
     await ann.confirm('Show the plan')

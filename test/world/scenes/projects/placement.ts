@@ -58,7 +58,7 @@ t.test('a drain and a reboot move a copy first, and a restart of the agent moves
     await n1.must('drain n1')
     await job.until(({ summary }) => summary.state === 'running' && summary.hosts.includes('n3'))
     const { process } = job.instance('job', n3).container
-    t.match(await said(n1, 'drain n3'), /exit 0$/)
+    t.match(await said(n1, 'drain n3'), /n3 still runs job\. .*exit 0$/)
     t.strictSame([job.running(), process?.ending], [['n3 job 1'], null], 'a copy without another host stays')
   })
 })

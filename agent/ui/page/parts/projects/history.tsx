@@ -1,15 +1,14 @@
 import type { VNode } from 'preact'
 import { visible } from '../../../../../runtime/visible-text.ts'
 import type { ProjectDetail } from '../../../../features/projects/contract/answers.ts'
-import { rollBack, rollBackOfferingData } from '../../questions/projects.tsx'
+import { rollBackTo } from '../../questions/projects.tsx'
 import { Action } from '../dialog.tsx'
 import { Section, Table } from '../layout.tsx'
 import { Time } from '../text.tsx'
 
 /** The versions of a project, and who made each. One that has failed is not offered as a way back. */
 export function History({ project }: { readonly project: ProjectDetail }): VNode {
-  const { summary, history, outcomes, rollout, right, groups = [project] } = project
-  const ask = right === 'write' && groups.some(({ standby }) => standby) ? rollBackOfferingData : rollBack
+  const { summary, history, outcomes, rollout } = project
   return (
     <Section title="Versions">
       <Table kind="named" columns={['Version', 'Details', 'Action']} rows={history.toReversed()}>
@@ -30,7 +29,7 @@ export function History({ project }: { readonly project: ProjectDetail }): VNode
                   label="Roll back"
                   about={`to ${number}`}
                   needs={{ name: summary.name, action: 'rollback', to: number }}
-                  ask={(api) => ask(api, summary.name, number)}
+                  ask={(api) => rollBackTo(api, project, number)}
                 />
               )}
             </td>
