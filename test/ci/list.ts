@@ -19,8 +19,8 @@ export type Tier = (typeof TIERS)[number]
 export interface Entry {
   /** A file, or `lab ` and what the lab plays. */
   readonly name: string
-  /** No other lab plays beside a `lone lab`. */
-  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lab' | 'lone lab'
+  /** Nothing plays beside a `lone trial` or a `lone lab`. */
+  readonly kind: 'lint' | 'short' | 'simulated' | 'long' | 'trial' | 'lone trial' | 'lab' | 'lone lab'
   /** Its arguments for the command of its kind. Those of a lab begin with the script of `npm run`. */
   readonly args: readonly string[]
   /** Null for one that belongs into a share. */
@@ -47,6 +47,8 @@ const BESIDE_PEERS = ['loss', 'route', 'cable-holder']
  * `split-miniflux` kills two agents under a lease, and beside another lab they may need more than the 7 s after which the guard stops the database.
  */
 const LONE = ['busy', 'starved', 'split-miniflux']
+/** Their emulator takes both cores. */
+const LONE_TRIALS = 'test/packages/arm64-{host,pool}.trial.ts'
 /** One round says little about a time, and the machines of CI differ. */
 const ONE_ROUND = ['--rounds', '1', '--minutes', '5', '--small', '--no-times']
 /** The seeds are fixed, so that a failure belongs to the commit. */
@@ -79,7 +81,9 @@ export function allEntries(): readonly Entry[] {
       files('simulated', [file], matches(file, BUG_HUNTS) ? null : 'simulation'),
     ),
     ...files('long', long),
-    ...files('trial', globSync('test/**/*.trial.ts').sort()),
+    ...globSync('test/**/*.trial.ts')
+      .sort()
+      .flatMap((file) => files(matchesGlob(file, LONE_TRIALS) ? 'lone trial' : 'trial', [file])),
     ...rowEntries(),
     ...groups.map((entry): Entry => (entry.name === 'lab readme' ? { ...entry, tier: 'contracts' } : entry)),
     { name: 'data-model', kind: 'lab', args: ['data-model', '--', ...SEEDS], tier: null },

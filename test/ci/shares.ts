@@ -25,6 +25,7 @@ export const JOBS: Readonly<Record<Entry['kind'], number>> = {
   simulated: 2,
   long: 3,
   trial: 2,
+  'lone trial': 1,
   lab: 2,
   'lone lab': 1,
 }

@@ -32,6 +32,7 @@ const COMMANDS: Readonly<Record<Entry['kind'], string>> = {
   simulated: `npm test -- --no-skips --jobs ${JOBS.simulated}`,
   long: `npm test -- --no-skips --jobs ${JOBS.long}`,
   trial: `npm test -- --no-skips --jobs ${JOBS.trial}`,
+  'lone trial': 'npm test -- --no-skips',
   lab: 'npm run -s',
   'lone lab': 'npm run -s',
 }
@@ -47,7 +48,7 @@ const TITLES: Partial<Record<Entry['kind'], string>> = {
  * @param ofRun all entries of the run, for which the packages are built together
  */
 export function stepsOf(entries: readonly Entry[], ofRun: readonly Entry[]): readonly Step[] {
-  const needsAll = ofRun.some(({ kind, name }) => kind === 'trial' && !matchesGlob(name, DEBIAN_TRIALS))
+  const needsAll = ofRun.some(({ kind, name }) => kind.endsWith('trial') && !matchesGlob(name, DEBIAN_TRIALS))
   const build = `npm run -s test:packages:build -- ${needsAll ? '' : `deb --arch ${ARCHITECTURE}`}`
   const packages = preparation(
     'building the packages and the files of the hosts',
@@ -60,7 +61,7 @@ export function stepsOf(entries: readonly Entry[], ofRun: readonly Entry[]): rea
     if (kind === 'lint' || kind === 'short') return { ...step, args: [] }
     if (kind === 'simulated') return step
     if (kind === 'long') return [preparation('building the executable', 'npm run -s build'), step]
-    return [packages, kind === 'trial' ? step : { ...step, args: [...step.args, ...DEB] }]
+    return [packages, kind.endsWith('trial') ? step : { ...step, args: [...step.args, ...DEB] }]
   })
 }
 

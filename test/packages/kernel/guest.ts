@@ -28,13 +28,14 @@ const KERNEL_ARGUMENTS = [
   'mitigations=off init_on_alloc=0 tsc=reliable no_timer_check cryptomgr.notests nowatchdog systemd.show_status=error',
 ].join(' ')
 /** A newer processor has instructions that are slow to emulate. */
-const PC: Board = { emulator: 'qemu-system-x86_64 -machine q35 -cpu Westmere', console: 'ttyS0' }
+const PC: Board = { emulator: 'qemu-system-x86_64 -machine q35 -cpu Westmere', console: 'ttyS0', cores: 1 }
 
 /** The hardware of a guest. */
 interface Board {
   readonly emulator: string
   /** The kernel's name for the serial port. */
   readonly console: string
+  readonly cores: number
 }
 
 /** A kind of machine for arm64. */
@@ -45,9 +46,9 @@ export interface ArmModel {
   readonly kernel: string
 }
 
-/** Without KVM, which CI lacks, the guest needs a whole core. */
-function qemuFor({ emulator, console }: Board): string {
-  return `echo -15 >/proc/self/autogroup; exec nice -n -15 ${emulator} -nodefaults -display none -serial stdio -accel tcg -smp 1 -m 3G \
+/** Without KVM, which CI lacks, each core of the guest needs a whole one. */
+function qemuFor({ emulator, console, cores }: Board): string {
+  return `echo -15 >/proc/self/autogroup; exec nice -n -15 ${emulator} -nodefaults -display none -serial stdio -accel tcg -smp ${cores} -m 3G \
     -kernel kernel -initrd initrd -append 'console=${console} ${KERNEL_ARGUMENTS}' -drive file=disk,format=raw,if=virtio,cache=unsafe \
     -netdev tap,id=lan,ifname=tap0,script=no,downscript=no -device virtio-net-pci,netdev=lan,romfile=`
 }
@@ -60,7 +61,7 @@ export function guestRoot(): Promise<string> {
   )
 }
 
-/** A virtual machine with one emulated core on the switch of other hosts. It ends with their network. */
+/** An emulated machine on the switch of other hosts. It ends with their network. */
 export class Guest {
   readonly #board: Board
   readonly #address: string
@@ -98,7 +99,8 @@ export class Guest {
     const packages = [kernel, ...FOR_ARM64, ...FOR_BOOT, ...FOR_DOCKER, ...FOR_DATA]
     const system = await extractedRoot(packages, 'trixie', 'arm64')
     await run('sh', [script('configure.sh'), system, folder, ...given], { PATH })
-    const board = { emulator: `qemu-system-aarch64 -machine virt -cpu ${cpu}`, console: 'ttyAMA0' }
+    // On a slow machine, the agent and Docker keep one core of this emulator busy even while they rest.
+    const board = { emulator: `qemu-system-aarch64 -machine virt -cpu ${cpu}`, console: 'ttyAMA0', cores: 2 }
     return Guest.#assemble(board, '10.0.0.100', network, folder)
   }
 
