@@ -114,6 +114,11 @@ export class Connections {
     return (this.#open.get(peer) ?? []).filter(({ status, direct }) => status === 'open' && direct)
   }
 
+  /** Whether one of the open connections to this peer is relayed, even if it is not in use. */
+  isRelayed(peer: PeerId): boolean {
+    return (this.#open.get(peer) ?? []).some(({ status, direct }) => status === 'open' && !direct)
+  }
+
   /** The member that relays the connection in use; null if that is direct, or if there is none. */
   via(peer: PeerId): PeerId | null {
     const connection = this.current(peer)

@@ -17,7 +17,7 @@ type Handler = Parameters<MeshSockets['accept']>[1]
 interface SocketsCollaborators {
   readonly rendezvous: Rendezvous
   /** @throws MeshError `MSH_STOPPED` */
-  readonly connections: () => Pick<Connections, 'connect' | 'direct'>
+  readonly connections: () => Pick<Connections, 'connect' | 'direct' | 'isRelayed'>
   readonly relay: Pick<Relay, 'open'>
   readonly isRevoked: (peer: PeerId) => boolean
   /** Where the open ones are held. */
@@ -54,8 +54,8 @@ export class Sockets implements MeshSockets {
         socket: this.#hold(peer, await secure(raw, 'client', key, until)),
         via,
       })
-      if (connections().direct(peer).length > 0)
-        return await finish(await rendezvous.open(peer, use, until), null)
+      const direct = await this.#openDirect(peer, use, until)
+      if (direct !== null) return await finish(direct, null)
       const ticket = await rendezvous.announce(peer, use, until)
       const { socket, via } = await relay.open(peer, until)
       socket.write(encodeTicket(ticket))
@@ -70,6 +70,19 @@ export class Sockets implements MeshSockets {
   accept(purpose: string, handler: Handler): void {
     if (this.#handlers.has(purpose)) throw new Error(`sockets for ${purpose} already have a handler`)
     this.#handlers.set(purpose, handler)
+  }
+
+  /** Returns a TCP connection to the peer itself; null if a relay has to make one. */
+  async #openDirect(peer: PeerId, use: SocketUse, signal: AbortSignal): Promise<Socket | null> {
+    const { rendezvous, connections } = this.#with
+    if (connections().direct(peer).length === 0) return null
+    try {
+      return await rendezvous.open(peer, use, signal)
+    } catch (error) {
+      // Beside a relayed connection, the direct one may be so new or so old that the peer does not have it.
+      if (signal.aborted || !connections().isRelayed(peer)) throw error
+      return null
+    }
   }
 
   #agree(from: PeerId, { purpose, key }: SocketUse): { readonly handler: Handler; readonly key: string } {

@@ -6,6 +6,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import { parseAddress } from '../../../../discovery/mesh/address.ts'
+import { Connections } from '../../../../discovery/mesh/connections/connections.ts'
 import type { Libp2pMeshOptions } from '../../../../discovery/mesh/options.ts'
 import { until } from '../../../until.ts'
 import { bytes, metric, text, WARN } from '../cluster.ts'
@@ -98,6 +99,20 @@ t.test('a relayed pair becomes direct when it can, and never loses its connectio
     [],
   )
   t.equal((await b.mesh.sockets.open(a.mesh.id, 'echo', NEVER)).via, null)
+})
+
+t.test('a socket is relayed while only its caller counts on a direct connection', async (t) => {
+  const { relay, a, b } = await twoHomes(t)
+  await echo(a, b)
+  // The ends of a new connection finish its handshake at different times, and a lost packet makes that a second.
+  const { direct } = Connections.prototype
+  t.teardown(() => void Object.assign(Connections.prototype, { direct }))
+  Connections.prototype.direct = function (peer) {
+    const isCaller = peer === b.mesh.id && this.via(peer) === relay.mesh.id
+    return isCaller ? [{ direction: 'inbound' }] : direct.call(this, peer)
+  }
+  const { socket, via } = await a.mesh.sockets.open(b.mesh.id, 'echo', NEVER)
+  t.same([via, text(await buffer(socket.end('hello')))], [relay.mesh.id, 'hello'])
 })
 
 for (const how of ['stops', 'is found failed', 'is revoked'] as const) {
