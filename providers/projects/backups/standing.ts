@@ -1,5 +1,6 @@
 /* What may be said about the last good backup on a target, from the records of its checks and verifications. */
 
+import { parseJson } from '../../../runtime/json.ts'
 import { parseTarget } from '../../restic/target.ts'
 import {
   hasNewInput,
@@ -13,6 +14,7 @@ import { generationOf, parseGeneration } from '../model/generation.ts'
 import { dataHolderOf } from '../model/pooled.ts'
 import type { Project } from '../model/project.ts'
 import { versionOf } from '../model/record.ts'
+import type { DataItem } from '../model/version.ts'
 import { type Cluster, isLost } from '../schedule/cluster.ts'
 import { whyDown } from '../schedule/eligibility.ts'
 import { needsRepair } from './damage.ts'
@@ -84,14 +86,17 @@ function formerProjectDoubt(result: TaskResult, task: BackupTask, cluster: Clust
   return saved && 'it is older than all kept versions, and may be of a former project of this name'
 }
 
-/** Names the volumes and folders that the project has got since the version in a backup; null if there are none, or that version is no longer kept. */
+/** Names the volumes and folders that the project has got since a backup; null if there are none. */
 function laterDataDoubt({ facts }: TaskResult, task: BackupTask, cluster: Cluster): string | null {
   const record = cluster.projects.find(({ name }) => name === task.record)
-  const [saved, present] = [Number(facts?.version), record?.current ?? null].map(
-    (number) => record && versionOf(record, number)?.shape.data,
-  )
-  const later = (present ?? []).filter(
-    ({ key, scope }) => scope === 'local' && saved?.every((each) => each.key !== key),
+  if (record === undefined) return null
+  const dataOf = (version: number | null): readonly DataItem[] | undefined =>
+    versionOf(record, version)?.shape.data
+  // The result of a backup by 0.8.0 or earlier has no keys, so they are known only while its version is kept.
+  const saved = parseJson(facts?.dataKeys ?? '') ?? dataOf(Number(facts?.version))?.map(({ key }) => key)
+  if (!Array.isArray(saved)) return null
+  const later = (dataOf(record.current) ?? []).filter(
+    ({ key, scope }) => scope === 'local' && !saved.includes(key),
   )
   return later.length === 0 ? null : `it is of version ${facts?.version}, which lacks ${itemsText(later)}`
 }

@@ -127,6 +127,7 @@ class ProjectBackup {
         method: this.#method,
         generation,
         fingerprint,
+        dataKeys: this.#version.shape.data.map(({ key }) => key),
         warnings: this.#warnings,
         ...(this.#held && { held: { ...this.#held, refusal: (newer) => this.#refusalFor(newer) } }),
       }

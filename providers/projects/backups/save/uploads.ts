@@ -33,6 +33,8 @@ export interface BackupPass extends Pick<SaveRequest, 'parts' | 'excludes' | 'at
 /** The facts about a backup whose files are uploaded, from which its restic tags and its reported result are made. */
 export interface WrittenBackup extends Pick<BackupFacts, 'version' | 'method' | 'generation' | 'canary'> {
   readonly fingerprint?: string | undefined
+  /** The keys of the volumes and folders of the saved version. */
+  readonly dataKeys?: readonly string[]
   /** What the user should know although the backup has succeeded. */
   readonly warnings?: readonly string[]
   /** The generation and backup sequence numbers of this host's data, and the error text for a repository with a backup whose writes this host lacks. */
@@ -196,7 +198,7 @@ export class Uploads {
 
   async #complete(
     upload: Upload,
-    { fingerprint, warnings = [], held, ...facts }: WrittenBackup,
+    { fingerprint, dataKeys, warnings = [], held, ...facts }: WrittenBackup,
   ): Promise<void> {
     const { task, repository, earlier, passes, repair } = upload
     const { id, state, signal } = this.#run
@@ -237,6 +239,7 @@ export class Uploads {
         owner: claim.owner,
         ...(repaired && { repaired }),
         ...(fingerprint && { fingerprint }),
+        ...(dataKeys && { dataKeys: JSON.stringify(dataKeys) }),
         ...(facts.generation && { generation: facts.generation }),
         ...(warning && { warning }),
       },

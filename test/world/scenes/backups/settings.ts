@@ -131,16 +131,17 @@ t.test('a backup does not pass for verified once the project has a volume that i
     await ledger.deploy(ledgerFile({ environment: { MARK: 2 } }))
     t.match(await n1.must('projects ledger'), /backup: succeeded/, 'another edit changes nothing')
     const { services, volumes, ...rest } = ledgerFile()
-    await ledger.deploy({
-      ...rest,
-      services: { ...services, cache: app(1, { volumes: ['more:/more'] }) },
-      volumes: { ...volumes, more: {} },
-    })
-    t.match(
-      await n1.must('projects ledger'),
-      /backup: not verified .*it is of version 1, which lacks the volume "more"/,
-      safety('the backup is not called a success'),
-    )
+    const lacking = /backup: not verified .*it is of version 1, which lacks the volume "more"/
+    const deploy = (mark) =>
+      ledger.deploy({
+        ...rest,
+        services: { ...services, cache: app(1, { volumes: ['more:/more'], environment: { MARK: mark } }) },
+        volumes: { ...volumes, more: {} },
+      })
+    await deploy(0)
+    t.match(await n1.must('projects ledger'), lacking, safety('the backup is not called a success'))
+    for (let mark = 1; mark <= 10; mark++) await deploy(mark)
+    t.match(await n1.must('projects ledger'), lacking, safety('nor once its version has left the history'))
     await ledger.must('backup')
     t.match(await n1.must('projects ledger'), /backup: succeeded/)
   })
