@@ -1,4 +1,6 @@
+import { lacksRoute } from '../../../../providers/projects/model/pooled.ts'
 import type { Project } from '../../../../providers/projects/model/project.ts'
+import { versionOf } from '../../../../providers/projects/model/record.ts'
 import { type Cluster, nodeOf } from '../../../../providers/projects/schedule/cluster.ts'
 import type { CopySummary, ProjectStatus } from '../../../../providers/projects/schedule/summary.ts'
 import type { Disruption } from '../../../findings/outages.ts'
@@ -51,17 +53,22 @@ export function waitingWrites({ standby }: Project, cluster: Cluster): Disruptio
 
 /** Counts serving replicas as ready before their hosts report it. The project stays `starting`, because scripts take `running` to mean it is done. */
 function withServingCopies(
-  { name }: Project,
+  project: Project,
   status: ProjectStatus,
   observation: ProjectObservation,
 ): ProjectStatus {
-  const ready = status.copies.filter(
+  const { name } = project
+  const serving = status.copies.filter(
     ({ node, role, assignment }) =>
       role === 'copy' && assignment.version !== null && observation.ofCopy(name, node) === null,
-  ).length
-  if (ready <= status.ready || observation.ofRoutes(name) !== null) return status
-  const rest = status.state === 'starting' ? 'its hosts are finishing the start' : status.text
-  return { ...status, ready, text: `it serves its visitors; ${rest}` }
+  )
+  if (serving.length <= status.ready || observation.ofRoutes(name) !== null) return status
+  const hasRoute = serving.some(({ assignment }) => {
+    const version = versionOf(project, assignment.version)
+    return version !== undefined && !lacksRoute(version)
+  })
+  const does = hasRoute ? 'it serves its visitors' : 'its containers run'
+  return { ...status, ready: serving.length, text: `${does}; its hosts are finishing the start` }
 }
 
 /** Corrects a project's status for replicas whose stored report says `ready`, but whose hosts do not confirm that now. */

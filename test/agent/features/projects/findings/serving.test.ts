@@ -118,8 +118,8 @@ t.test('the first line tells what the host has announced, and the last counts th
 t.test('a copy whose host still works on it counts as ready only if visitors are served', async (t) => {
   const { context, record } = await shop(t)
   const cluster = { ...context.clusterOf(), reportsOf: () => new Map() }
-  const shown = (copy: Disruption | null | undefined, routes: Disruption | null) =>
-    observedStatus(record(), {
+  const shown = (copy: Disruption | null | undefined, routes: Disruption | null, project = record()) =>
+    observedStatus(project, {
       cluster,
       mayBeStale: false,
       observation: { ofCopy: () => copy, ofRoutes: () => routes },
@@ -129,6 +129,9 @@ t.test('a copy whose host still works on it counts as ready only if visitors are
     ready: 1,
     text: 'it serves its visitors; its hosts are finishing the start',
   })
+  const unrouted = structuredClone(record())
+  for (const service of unrouted.versions.flatMap(({ shape }) => shape.services)) service.isRouted = false
+  t.match(shown(null, null, unrouted), { ready: 1, text: 'its containers run; its hosts' })
   for (const status of [shown(PAUSED, null), shown(undefined, null), shown(null, SILENT)])
     t.match(status, { ready: 0, text: /^n1: / })
 })
