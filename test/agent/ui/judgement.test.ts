@@ -94,10 +94,9 @@ t.test('the headline is the summary of a finding, whatever its sentence holds', 
   const long = `the disk of ${'/a'.repeat(100)} has 1 MB left`
   t.strictSame([disk(long).headline, disk(long).detail], ['n1 needs a look.', long])
   const down = `the project "shop" is down: n1 is away, and ${'the copy lacks writes, '.repeat(5)}`
-  t.has(about(finding('project-takeover-waits', { node: null, seen: down })), {
-    headline: 'The project "shop" is down.',
-    detail: down,
-  })
+  const findings = [finding('project-takeover-waits', { node: null, project: 'shop', seen: down })]
+  const outages = outageTexts([{ kind: 'project', name: 'shop', state: 'down', cause: 'n1 is away' }])
+  t.has(verdictOf({ findings, outages, raft }, [], []), { headline: 'shop is down.', detail: down })
 })
 
 t.test('the failure of a project does not mark its living host', async (t) => {

@@ -3,7 +3,6 @@ import { selectorOf } from '../../../../providers/projects/model/data-keys.ts'
 import type { Placement } from '../../../../providers/projects/model/project.ts'
 import { externalVolumeInPool } from '../../../../providers/projects/spec/pooled-volume.ts'
 import { command, setTo } from '../../../../providers/projects/spec/remedy.ts'
-import { adviceOf } from '../../../../runtime/errors.ts'
 import { given } from '../../../../runtime/json.ts'
 import { type ClientOptions, connect } from '../../../cli/client-command.ts'
 import type { CliIo } from '../../../cli/io.ts'
@@ -12,16 +11,17 @@ import { terminalUser } from '../../../cli/terminal-user.ts'
 import { unreadableWarning } from '../backups/status.ts'
 import type { DataAccount } from '../contract/account.ts'
 import type { ProjectDetail } from '../contract/answers.ts'
-import { call, isRefusedAs, pathOf, reportedPath } from './calls.ts'
+import { call, pathOf, reportedPath } from './calls.ts'
 import { cliFailure } from './errors.ts'
 import { resolveGroup } from './groups.ts'
 import { fetchAccount, fetchAccountAfter } from './procedures/account.ts'
 import { doomedSection, placeSection, silentLines } from './procedures/account-lines.ts'
 import { type BegunVerb, beginChange, type ChangeBody } from './procedures/change.ts'
 import { dataLines, move } from './procedures/move.ts'
+import { rollBack } from './procedures/rollback.ts'
 import { fateLines } from './procedures/trash.ts'
 import { describeTrashed } from './procedures/trash-lines.ts'
-import { type AskingOptions, warnAndConfirm } from './questions.ts'
+import type { AskingOptions } from './questions.ts'
 import { type CommandResult, joinMessages, printResult } from './result.ts'
 import { goalAfter } from './watching/goals.ts'
 import { type ProjectWatchOptions, watchBegun, watchChange } from './watching/watch.ts'
@@ -55,21 +55,15 @@ export async function runChange(
   await watchBegun(io, api, await beginChange(api, terminalUser(io, options), name, verb, json), options)
 }
 
-/** Runs `projects rollback`. It asks for confirmation if a service would no longer see some of its data. */
+/** Runs `projects rollback`. */
 export async function runRollback(
   io: CliIo,
   name: string,
   to: number | undefined,
   options: AskingOptions,
 ): Promise<void> {
-  const request = to === undefined ? {} : { to }
-  try {
-    await runChange(io, name, 'rollback', options, request)
-  } catch (error) {
-    if (!isRefusedAs(error, 'PRJ_LOSSES')) throw error
-    await warnAndConfirm(io, name, options, [`warning: ${adviceOf(error).problem}.`])
-    await runChange(io, name, 'rollback', options, { ...request, acceptLosses: true })
-  }
+  const api = await connect(options, io)
+  await watchBegun(io, api, await rollBack(api, terminalUser(io, options), name, to), options)
 }
 
 /** Runs `projects scale`, which changes the number of replicas. */

@@ -42,7 +42,7 @@ export function verdictOf(
       others: first === undefined ? others : [first, ...others],
     }
   if (first !== undefined) {
-    const [headline, detail] = wordsFor(first, hosts, services)
+    const [headline, detail] = wordsFor(first, hosts, services, outages ?? [])
     return {
       headline,
       detail: joined([detail, first.toldBy && `Seen by ${first.toldBy}.`], ' '),
@@ -87,6 +87,7 @@ function wordsFor(
   { code, node, service, project, seen, summary = seen, detail }: Trouble,
   hosts: readonly HostRow[],
   services: readonly ServiceRow[],
+  outages: NonNullable<Overview['outages']>,
 ): readonly [headline: string, detail: string] {
   const row = services.find(({ name }) => name === service)
   const subject = row === undefined ? service : shownName(row)
@@ -99,11 +100,8 @@ function wordsFor(
       service === null ? seen : (detail ?? seen),
     ]
   if (summary.length <= HEADLINE_CHARS_MAX) return [asHeadline(summary, hosts), detail ?? '']
-  const [, outage] = /^(the project "[^"]+" is down): /.exec(summary) ?? []
-  return [
-    outage ? asHeadline(outage, hosts) : `${subject ?? project ?? node ?? 'The cluster'} needs a look.`,
-    seen,
-  ]
+  const outage = outages.find(({ applications }) => applications.some(({ name }) => name === project))
+  return [`${outage?.headline ?? `${subject ?? project ?? node ?? 'The cluster'} needs a look`}.`, seen]
 }
 
 /** Typography only: a capital letter unless a name comes first, and a full stop. */

@@ -9,6 +9,7 @@ import { findGroup } from '../../../features/projects/cli/procedures/groups.ts'
 import { move } from '../../../features/projects/cli/procedures/move.ts'
 import { restore } from '../../../features/projects/cli/procedures/restore.ts'
 import type { RestoreSpec } from '../../../features/projects/cli/procedures/restore-choice.ts'
+import { rollBack } from '../../../features/projects/cli/procedures/rollback.ts'
 import { rollBackWithData } from '../../../features/projects/cli/procedures/snapshots.ts'
 import { takeOver } from '../../../features/projects/cli/procedures/takeover.ts'
 import { describeEnd } from '../../../features/projects/cli/watching/ending.ts'
@@ -55,6 +56,13 @@ export function restoreQuestion(api: Api, address: string, wish: RestoreSpec): Q
     const name = address.includes('/') ? await findGroup(agent, user, address, 'main') : address
     return restore(agent, user, { address, name }, wish)
   })
+}
+
+/** It asks only about losses, so it needs a question before it. */
+export function rollbackQuestion(api: Api, name: string, to?: number): Question {
+  return changeQuestion(api, [`Roll ${name} back`, 'Roll back'], (agent, user) =>
+    rollBack(agent, user, name, to),
+  )
 }
 
 export function dataRollbackQuestion(api: Api, name: string, to?: number): Question {

@@ -2,12 +2,12 @@ import { contentsLines } from '../../../../providers/projects/data/summary.ts'
 import type { DataAccount } from '../../../features/projects/contract/account.ts'
 import type { ProjectDetail, ProjectSummary } from '../../../features/projects/contract/answers.ts'
 import type { BackupTaskStatus } from '../../../features/projects/contract/backups.ts'
-import { type Api, ApiError, url } from '../data/api.ts'
+import { type Api, url } from '../data/api.ts'
 import type { Question } from '../data/app.ts'
 import { copiesOf } from '../data/projects.ts'
 import { listed } from '../data/words.ts'
 import { Field } from '../parts/dialog.tsx'
-import { dataRollbackQuestion } from './procedures.ts'
+import { dataRollbackQuestion, rollbackQuestion } from './procedures.ts'
 
 const ORDERS = {
   Promote: ['The new version gets all requests, and the old one is removed.', 'is being promoted'],
@@ -42,14 +42,7 @@ export function rollBack(api: Api, name: string, to?: number, title?: string): Q
     title: title ?? (to === undefined ? `End the update of ${name}?` : `Roll ${name} back to version ${to}?`),
     says: 'The earlier files, images and domains apply again. What the application has changed in its data stays changed.',
     verb: 'Roll back',
-    run: () =>
-      post(api, name, 'rollback', { to }).then(
-        () => `${name} is rolling back.`,
-        (error) =>
-          error instanceof ApiError && error.fields.code === 'PRJ_LOSSES'
-            ? acceptLosses(api, name, to, error.fields.problem ?? error.message)
-            : Promise.reject(error),
-      ),
+    run: async () => rollbackQuestion(api, name, to),
   }
 }
 
@@ -57,12 +50,11 @@ export function rollBack(api: Api, name: string, to?: number, title?: string): Q
 export function rollBackTo(api: Api, project: ProjectDetail, to: number): Question {
   const { summary, history, right, groups = [project] } = project
   const { name } = summary
-  const plain = rollBack(api, name, to)
   const domainsOf = (version: number | null): readonly string[] =>
     history.find(({ number }) => number === version)?.domains ?? []
   const lost = domainsOf(summary.version).filter((domain) => !domainsOf(to).includes(domain))
   return {
-    ...plain,
+    ...rollBack(api, name, to),
     fields: (
       <>
         {lost.length > 0 && (
@@ -77,29 +69,7 @@ export function rollBackTo(api: Api, project: ProjectDetail, to: number): Questi
         )}
       </>
     ),
-    run: async (field, form) =>
-      field('data') ? dataRollbackQuestion(api, name, to) : ((await plain.run?.(field, form)) ?? ''),
-  }
-}
-
-function acceptLosses(api: Api, name: string, to: number | undefined, losses: string): Question {
-  return {
-    title: `Roll ${name} back despite these losses?`,
-    says: 'No data are deleted.',
-    verb: 'Roll back',
-    fields: (
-      <>
-        <p>{losses}</p>
-        <Field label={`To accept the losses, type ${name}`}>
-          <input name="losses" required />
-        </Field>
-      </>
-    ),
-    async run(field) {
-      if (field('losses') !== name) throw new Error(`Type ${name}. Nothing was rolled back.`)
-      await post(api, name, 'rollback', { to, acceptLosses: true })
-      return `${name} is rolling back.`
-    },
+    run: async (field) => (field('data') ? dataRollbackQuestion : rollbackQuestion)(api, name, to),
   }
 }
 
