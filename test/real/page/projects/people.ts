@@ -201,7 +201,7 @@ t.test('the pages of people with one project', { timeout: 690_000 }, async (t) =
     await visitor.press('Roll back to 1')
     await visitor.confirm('Roll back')
     await visitor.sees('Done', 'dialog .ending')
-    await visitor.close()
+    await visitor.press('Close', 'dialog')
     await visitor.sees(/running version 3.*rollback to 1, by ann@example.org/)
     await visitor.inspect(t, 'operator-project')
     await visitor.tab('Logs')
