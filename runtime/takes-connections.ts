@@ -14,3 +14,17 @@ export function takesConnections(
     socket.on('connect', end(true)).on('error', end(false)).on('timeout', end(false))
   })
 }
+
+/** Whether a host accepts or refuses a connection before the signal. Never rejects. */
+export function placeAnswers(
+  place: { readonly host: string; readonly port: number },
+  signal: AbortSignal,
+): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ ...place, signal }, () => {
+      resolve(true)
+      socket.destroy()
+    })
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED'))
+  })
+}

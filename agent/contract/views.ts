@@ -14,6 +14,7 @@ import type { ForwardedPort } from '../../providers/projects/model/ports/fates.t
 import type { ClusterZones } from '../../providers/public-dns/keeper/cluster-zones.ts'
 import type { DnsResponse, EntranceStatus } from '../../providers/public-dns/keeper/requests.ts'
 import type { ServiceCopy } from '../../providers/reach/dialer.ts'
+import type { DirectRoutes } from '../../providers/reach/direct/direct-routes.ts'
 import type { PortForwarder, ProjectPorts } from '../../providers/reach/forwarding/types.ts'
 import type { WriteConfirmer } from '../../providers/reach/gate/types.ts'
 import type { Copies } from '../../providers/sources/copies.ts'
@@ -283,7 +284,9 @@ interface ReachViews {
   proxyNames?: ProxyNames
   /** Carries the clients of forwarded ports to their projects. The first call loads its code. */
   portForwarder?: () => PortForwarder
-  /** Whether only tunnels lead to an instance of this node, and none of them has an open connection. */
+  /** Where the Traefik of this host reaches tunnelled containers without the agent. It is set if this host has Docker. */
+  directRoutes?: Pick<DirectRoutes, 'current' | 'tunnelOf'>
+  /** Whether only tunnels and direct routes lead to an instance of this node, and none of them has an open connection. */
   isInstanceIdle?: (instance: string) => boolean
   /** Releases the answers that the gate holds. Without it, the gate acknowledges no write. */
   writeConfirmer?: WriteConfirmer

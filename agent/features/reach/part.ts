@@ -1,5 +1,7 @@
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import { parseRange } from '../../../providers/reach/addresses.ts'
+import { DirectRoutes } from '../../../providers/reach/direct/direct-routes.ts'
+import type { SecondAddresses } from '../../../providers/reach/direct/second-addresses.ts'
 import type { ReachOptions } from '../../../providers/reach/options.ts'
 import { Reach } from '../../../providers/reach/reach.ts'
 import type { Host } from '../../contract/host.ts'
@@ -48,7 +50,8 @@ export function setUp(host: Host<ReachConfig>): void {
   const proxy = anyProxy(host, reach, () => options)
   views.proxyNames = proxy
   views.portForwarder = () => reach.forwarding()
-  views.isInstanceIdle = (instance) => reach.tunnelServer.isIdle(instance)
+  const direct = setUpDirectRoutes(host)
+  views.isInstanceIdle = (instance) => reach.tunnelServer.isIdle(instance) && !direct?.isInUse(instance)
   host.onConfig(() => {
     options = read()
     reach.reconfigure()
@@ -68,4 +71,28 @@ export function setUp(host: Host<ReachConfig>): void {
   addReachRoute(host.routes, reportContext(host, reach, proxy))
   host.run('tunnels', reach, { startsEarly: true })
   host.run('the addresses of services', proxy, { startsEarly: true })
+}
+
+/** Returns null on a host without Docker. */
+function setUpDirectRoutes(host: Host): DirectRoutes | null {
+  const { node, views, catalog, readiness, clock, log } = host
+  if (views.containers === undefined) return null
+  const { engine, source } = views.containers
+  let addresses: Promise<SecondAddresses> | undefined
+  const load = async (): Promise<SecondAddresses> =>
+    new (await import('../../../providers/reach/direct/second-addresses.ts')).SecondAddresses(
+      { node, dataDir: host.config().dataDir },
+      engine,
+    )
+  const direct = new DirectRoutes({
+    source,
+    local: catalog.local,
+    addresses: () => (addresses ??= load()),
+    isStopping: () => readiness.isStopping,
+    clock,
+    log,
+  })
+  views.directRoutes = direct
+  host.run('direct routes', direct, { startsEarly: true })
+  return direct
 }

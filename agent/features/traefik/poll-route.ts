@@ -10,6 +10,7 @@ import {
   etagWith,
   joinedRoutes,
 } from '../../../providers/traefik/view/additions.ts'
+import { withDirectPlaces } from '../../../providers/traefik/view/direct.ts'
 import { DurationError, parseGoDuration } from '../../../runtime/duration.ts'
 import type { FeatureViews } from '../../contract/views.ts'
 import type { ErrorAnswer } from '../../http/base/error-answers.ts'
@@ -139,7 +140,9 @@ export class PollRoute {
     const entryPoints = entryPointsOf(request)
     const poller = { isOnHostNetwork: isOnHostNetwork(request), entryPoints }
     const logins = this.#views.logins?.additions(document, poller, pingPortOf(request) !== null) ?? null
-    const joined = [logins, routes, uiRouteFor(request, this.#traefik)].reduce(joinedRoutes)
+    const added = [logins, routes, uiRouteFor(request, this.#traefik)].reduce(joinedRoutes)
+    const direct = reachesContainers(request) ? this.#views.directRoutes?.current() : null
+    const joined = withDirectPlaces(document.objects, direct ?? null, added)
     const proxy = this.#admittedProxy(request)
     if (entryPoints === undefined) return { routes: joined, certificates, proxy }
     const all = withoutNameClashes(document.objects, entryPoints.join(' '), joined)
@@ -232,6 +235,7 @@ export class PollRoute {
       etag === null,
       isLocal(request),
       isOnHostNetwork(request),
+      reachesContainers(request),
       pingPortOf(request) !== null,
       this.#keys(request),
       uiRouteFor(request, traefik)?.tag,
@@ -252,6 +256,11 @@ export class PollRoute {
 /** A visitor arrives from the address of Traefik, and must not change what the agent knows about that Traefik. */
 function countsAsPoll(request: FastifyRequest): boolean {
   return request.method === 'GET' && !isUntrusted(request)
+}
+
+/** Only a Traefik gets the addresses of this host's containers, so that the document is the same on all nodes for whoever compares them. */
+function reachesContainers(request: FastifyRequest): boolean {
+  return isTraefik(request.headers['user-agent']) && isOnHostNetwork(request)
 }
 
 /** The connection of a poll. A proxy that opens one for each request counts as having one. */

@@ -1,10 +1,10 @@
-import { connect } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { Logger } from 'pino'
 import { splitHostPort } from '../../../discovery/health/probes/address.ts'
 import { isBehindNat } from '../../../discovery/membership/nat.ts'
 import type { Member, Membership } from '../../../discovery/membership/types.ts'
 import type { Timers } from '../../../runtime/clock.ts'
+import { placeAnswers } from '../../../runtime/takes-connections.ts'
 import { within } from '../../../runtime/wait.ts'
 
 /** What {@link SilentHosts} works with. */
@@ -89,12 +89,5 @@ export class SilentHosts {
 /** Whether the host of `host:port` accepts or refuses a connection before the signal. Never rejects. */
 export function hostAnswers(address: string, signal: AbortSignal): Promise<boolean> {
   const target = splitHostPort(address)
-  if (target === null) return Promise.resolve(true)
-  return new Promise((resolve) => {
-    const socket = connect({ ...target, signal }, () => {
-      resolve(true)
-      socket.destroy()
-    })
-    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED'))
-  })
+  return target === null ? Promise.resolve(true) : placeAnswers(target, signal)
 }

@@ -3,6 +3,7 @@ import { GUARDED_FAILOVER } from './guard.ts'
 import { MEMORY } from './memory.ts'
 import { MOVE } from './move.ts'
 import { PLAN } from './plan.ts'
+import { RESTART } from './restart.ts'
 import { FIRST_DEPLOY, TEN_COPIES, UPDATE } from './rollouts.ts'
 import { SWITCH } from './switch.ts'
 
@@ -11,6 +12,7 @@ export const SPEED = { name: 'speed', what: 'all groups that begin with speed-' 
 
 export const SPEED_GROUPS: readonly Group[] = [
   { name: 'speed-guard', what: 'a power cut under a project that runs once', scenes: [GUARDED_FAILOVER] },
+  { name: 'speed-restart', what: 'what a restart of the agent costs an unpublished port', scenes: [RESTART] },
   PLAN,
   { name: 'speed-deploy', what: 'the first deploy of a site', scenes: FIRST_DEPLOY },
   { name: 'speed-update', what: 'an update of two copies, beside swarm and plain Compose', scenes: UPDATE },

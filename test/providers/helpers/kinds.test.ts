@@ -45,6 +45,7 @@ t.test('each kind has the name and the label by which other releases and the pac
     source: 'constellation-moves-* io.constellation.restic=n1/moves',
     target: 'constellation-moves-* io.constellation.restic=n1/moves',
     du: 'constellation-du-* io.constellation.disk-usage=n1',
+    address: 'constellation-address-* io.constellation.address=n1',
     archive: 'constellation-data-* io.constellation.data-access=n1',
     placeholder: 'shop-db-1 com.docker.compose.project=shop',
   })
@@ -63,6 +64,7 @@ t.test('each kind that runs has these privileges and no others', async (t) => {
     source: 'root DAC_OVERRIDE SYS_ADMIN',
     target: `root DAC_OVERRIDE SYS_ADMIN ${WRITING} writes`,
     du: 'root DAC_OVERRIDE',
+    address: 'root NET_ADMIN network=container:web',
   })
 })
 

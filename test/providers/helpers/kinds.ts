@@ -10,6 +10,7 @@ import { createPlaceholders } from '../../../providers/projects/data/release/pla
 import { Storage } from '../../../providers/projects/data/storage/storage.ts'
 import { MoveHelpers } from '../../../providers/projects/data/transfer/helpers.ts'
 import { measurePath } from '../../../providers/projects/figures/disk-usage.ts'
+import { SecondAddresses } from '../../../providers/reach/direct/second-addresses.ts'
 import { HostRestic } from '../../../providers/restic/host-restic.ts'
 
 /** Lets each user of the library ask for its helper, and returns the requests that reach the engine. */
@@ -53,6 +54,11 @@ export async function definitionsOfAllKinds(folder: string): Promise<Record<stri
     source: () => move(true),
     target: () => move(false),
     du: () => measurePath(engine, node, place.path, signal),
+    address: () =>
+      new SecondAddresses({ node, dataDir: folder }, engine).add(
+        { container: 'web', first: '172.18.0.2', address: '172.18.0.200', prefixBits: 24 },
+        signal,
+      ),
     archive: () => storage.look(place.path, signal),
     placeholder: () =>
       createPlaceholders(

@@ -2,10 +2,41 @@ import type { Bug } from './bug.ts'
 
 const GUARDS = 'scenes/routes/guards.test.ts'
 const DONE = 'scenes/routes/done.test.ts'
+const DIRECT = 'scenes/routes/direct.test.ts'
 const UPDATES = 'scenes/routes/updates.test.ts'
 const BREACH = /no visitor gets in without the login/
 
 export const BUGS: readonly Bug[] = [
+  {
+    sentence: 'a direct route leads to the address that Docker has given the container',
+    edits: [
+      {
+        file: 'providers/reach/direct/direct-routes.ts',
+        from: 'host: second.address',
+        to: 'host: second.first',
+      },
+    ],
+    scene: [DIRECT, 'a container that inherits'],
+    says: /the stranger gets no visitor/,
+  },
+  {
+    sentence: 'a direct route leads past the gate',
+    edits: [
+      {
+        file: 'providers/reach/direct/direct-routes.ts',
+        from: ' || gateProject(service) !== undefined',
+        to: '',
+      },
+    ],
+    scene: [DIRECT, 'confirmed writes'],
+    says: /the gate has no way round/,
+  },
+  {
+    sentence: 'an update sees only the connections of tunnels',
+    edits: [{ file: 'agent/features/reach/part.ts', from: ' && !direct?.isInUse(instance)', to: '' }],
+    scene: [DIRECT, 'an update waits'],
+    says: /no request is lost/,
+  },
   {
     sentence: 'a version that comes back after a crash has its own middlewares and ports',
     edits: [

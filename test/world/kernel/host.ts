@@ -93,6 +93,7 @@ export class Host {
       `${((this.nowMs() - this.bootedMs) / 1000).toFixed(2)} 0\n`
     this.writeFile('/proc/self/limits', 'Max open files 65536 65536 files\n')
     this.writeFile('/proc/self/mountinfo', '').generate = () => this.#mountTable()
+    this.writeFile('/proc/self/net/tcp', '').generate = () => this.stack.tcpTable()
     for (const start of this.atBoot) start()
   }
 

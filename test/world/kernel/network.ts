@@ -68,6 +68,7 @@ export class Stack {
   readonly addresses = new Map<string, { readonly device: string; readonly prefix: number }>()
   readonly tcp = new Ports<Listener>()
   readonly udp = new Ports<DatagramReceiver>()
+  #outgoing: Endpoint[] = []
   /** Without a default route, packets reach only the own subnets. */
   hasDefaultRoute = true
   /** The addresses of a name that only this namespace knows, such as that of a neighbouring container. */
@@ -75,6 +76,23 @@ export class Stack {
 
   constructor(host: Host) {
     this.host = host
+  }
+
+  /** Lists a connection that was opened from here in `tcpTable`, until it closes. */
+  note(endpoint: Endpoint): void {
+    this.#outgoing = [...this.#outgoing.filter(({ isOpen }) => isOpen), endpoint]
+  }
+
+  /** The first columns of /proc/net/tcp, for the connections that were opened from here. */
+  tcpTable(): string {
+    const hex = ({ address, port }: Address): string =>
+      `${Buffer.from(address.split('.').map(Number)).reverse().toString('hex')}:${port.toString(16).padStart(4, '0')}`
+    return this.#outgoing
+      .flatMap(({ isOpen, local, remote }) =>
+        isOpen && local && remote ? `${hex(local)} ${hex(remote)}` : [],
+      )
+      .map((ends, at) => `${at}: ${ends.toUpperCase()} 01 00000000:00000000\n`)
+      .join('')
   }
 
   has(address: string): boolean {
@@ -171,6 +189,7 @@ export class Network {
         listener === undefined || listener.refuses?.(to)
           ? 'ECONNREFUSED'
           : this.join(from.host, listener, source, to)
+      if (result !== 'ECONNREFUSED') from.note(result)
       this.events.after(this.latencyMs(stack.host, from.host), () => done(result))
     }
     this.events.after(LATENCY_MS.local, () => attempt(0))

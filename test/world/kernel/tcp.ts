@@ -41,6 +41,10 @@ export class Endpoint {
     this.remote = remote
   }
 
+  get isOpen(): boolean {
+    return !this.#isClosed && this.error === null
+  }
+
   get hasRoom(): boolean {
     return this.#unreadBytes < WINDOW_BYTES
   }

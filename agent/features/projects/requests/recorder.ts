@@ -77,7 +77,8 @@ export class RequestRecorder implements RequestLog {
     const requests = await this.#intake.read(body)
     await this.#learnt
     for (const request of requests) {
-      const owner = this.#owners.of(request)
+      const tunnel = this.#host.views.directRoutes?.tunnelOf(request.server)
+      const owner = this.#owners.of(tunnel === undefined ? request : { ...request, server: tunnel })
       if (owner !== null) this.#recent.add(owner, request)
     }
   }

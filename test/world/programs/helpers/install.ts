@@ -48,5 +48,15 @@ export function installHelperTools(host: Host): void {
     code: 'timeout 600 nice -n 19 du -skx /data; exit',
     run: async () => (await once(spawn('du', ['-skx', '/data'], { stdio: 'inherit' }), 'close'))[0],
   })
+  addFragments(host, {
+    code: 'set -- "$2" $(ip -o -4 address show to "$1") && ip address replace "$1" dev "$3"',
+    async run({ process: { stack }, args: [first = '', second = ''] }) {
+      const [address = '', prefix] = second.split('/')
+      const device = stack.addresses.get(first.replace('/32', ''))?.device
+      if (device === undefined) return 1
+      stack.addresses.set(address, { device, prefix: Number(prefix) })
+      return 0
+    },
+  })
   installPoolDrivers(host)
 }
