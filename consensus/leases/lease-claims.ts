@@ -188,6 +188,11 @@ export class LeaseClaims {
     return this.#session.validForMs
   }
 
+  /** The id of the session that holds this node's leases; null while there is none. */
+  get session(): string | null {
+    return this.#session.id
+  }
+
   /** True once this node has a session and has then read who holds what. */
   get known(): boolean {
     return this.#known

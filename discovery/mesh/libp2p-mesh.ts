@@ -230,7 +230,7 @@ export class Libp2pMesh implements Mesh {
     return connections?.connected().filter((peer) => connections.isKept(peer)) ?? []
   }
 
-  onTicket(handler: (ticket: string) => boolean): void {
+  onTicket(handler: Parameters<Mesh['onTicket']>[0]): void {
     this.#side.tickets.onUnannounced(handler)
   }
 

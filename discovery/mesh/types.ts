@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 
 /** Identity of a node: its libp2p peer id in text form. It lasts as long as the data directory and is never reused. */
@@ -88,9 +89,9 @@ export interface Mesh {
   ): void
   /**
    * Asks `handler` about each ticket that a connection presents at the mesh port although no member has announced it. Anybody can
-   * present one. The connection is closed, and counts as a failed handshake unless a handler answers true.
+   * present one. Unless a handler takes the connection, it is closed.
    */
-  onTicket(handler: (ticket: string) => boolean): void
+  onTicket(handler: TicketHandler): void
   /** Gossips to every node subscribed to `topic`. Messages may be lost. */
   publish(topic: string, payload: Uint8Array): Promise<void>
   subscribe(topic: string, handler: (from: PeerId, payload: Uint8Array) => void): void
@@ -99,3 +100,6 @@ export interface Mesh {
   /** Whether `peer` signed this payload for this context. The id of a peer contains its public key. */
   verify(peer: PeerId, context: string, payload: Uint8Array, signature: Uint8Array): boolean
 }
+
+/** Returns false for a ticket that it does not know, which counts as a failed handshake; otherwise true, or the function that takes the paused connection. */
+export type TicketHandler = (ticket: string) => boolean | ((socket: Socket) => void)

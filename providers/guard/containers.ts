@@ -68,7 +68,10 @@ export class GuardContainers {
   async #define(signal: AbortSignal): Promise<HelperDefinition> {
     const { socket, ownContainer, program } = this.#options
     if (socket.kind !== 'unix')
-      throw new GuardError('GRD_UNSUPPORTED', 'the engine is reached over TCP, and the guard has no network')
+      throw new GuardError(
+        'GRD_UNSUPPORTED',
+        'the engine is reached over TCP, and the guard needs its socket',
+      )
     if (this.#with.source.standing.info?.product === 'podman')
       throw new GuardError('GRD_UNSUPPORTED', 'Podman has no daemon that would start the guard again')
     if (this.#definition !== null) return this.#definition

@@ -10,8 +10,10 @@ import {
   type GuardTime,
   HEARTBEAT_ENDING,
   type Heartbeat,
+  type RenewalOrder,
   readDeadlines,
   readHeartbeat,
+  readHeartbeatSync,
   writeRecord,
 } from './files.ts'
 import { belongsTo, hasPassed, type RunningContainer } from './overdue.ts'
@@ -24,6 +26,8 @@ export interface TimeLeft {
 
 /** A guard whose heartbeat has not changed for this long does not count. */
 export const SILENT_MS = 5_000
+/** An agent that has not read the heartbeats for this long has stood still. */
+const STALL_MS = 2_000
 
 /**
  * The agent's side of the folder that it shares with the guard: it writes deadlines and reads heartbeats.
@@ -40,6 +44,8 @@ export class DeadlineFolder {
   readonly #heard = new Map<string, Heartbeat & { readonly changedAtMs: number }>()
   #leases = new Map<string, GuardDeadline>()
   #written: ReadonlyMap<string, GuardDeadline> = new Map()
+  #renewal: RenewalOrder | undefined
+  #listenedAtMs = Number.NEGATIVE_INFINITY
   /** The guard's uptime is at least this much ahead of the agent's clock. */
   #lead: { readonly bootId: string; readonly ms: number } | null = null
 
@@ -54,6 +60,7 @@ export class DeadlineFolder {
     const found = await readDeadlines(join(this.#folder, DEADLINES_FILE))
     this.#leases = new Map(Object.entries(found?.leases ?? {}))
     this.#written = new Map(this.#leases)
+    this.#renewal = found?.renewal
     await this.listen()
   }
 
@@ -63,20 +70,34 @@ export class DeadlineFolder {
 
   /** Reads the heartbeats. */
   async listen(): Promise<void> {
+    const beganAtMs = this.#clock.now()
     const files = await readdir(this.#folder).catch(() => [])
     for (const file of files.filter((each) => each.endsWith(HEARTBEAT_ENDING))) {
       const beat = await readHeartbeat(join(this.#folder, file))
-      if (beat === null) continue
-      const name = file.slice(0, -HEARTBEAT_ENDING.length)
-      const before = this.#heard.get(name)
-      if (before?.uptimeMs === beat.uptimeMs) continue
-      const now = this.#clock.now()
-      // What is read first may be from any time.
-      this.#heard.set(name, { ...beat, changedAtMs: before === undefined ? Number.NEGATIVE_INFINITY : now })
-      const [{ bootId }, ms, lead] = [beat, beat.uptimeMs - now, this.#lead]
-      if (lead === null || (lead.bootId === bootId ? ms > lead.ms : before !== undefined))
-        this.#lead = { bootId, ms }
+      // The agent has stood still during this reading, and `catchUp` has later news.
+      if (this.#listenedAtMs > beganAtMs) return
+      this.#hear(file.slice(0, -HEARTBEAT_ENDING.length), beat)
     }
+    this.#listenedAtMs = beganAtMs
+  }
+
+  /** Reads the heartbeats at once if this agent has stood still, so that it does not stop what the guard has kept meanwhile. */
+  catchUp(): void {
+    if (this.#renewal === undefined || this.#clock.now() - this.#listenedAtMs < STALL_MS) return
+    this.#listenedAtMs = this.#clock.now()
+    for (const name of this.#heard.keys())
+      this.#hear(name, readHeartbeatSync(join(this.#folder, name + HEARTBEAT_ENDING)))
+  }
+
+  #hear(name: string, beat: Heartbeat | null): void {
+    const before = this.#heard.get(name)
+    if (beat === null || before?.uptimeMs === beat.uptimeMs) return
+    const now = this.#clock.now()
+    // What is read first may be from any time.
+    this.#heard.set(name, { ...beat, changedAtMs: before === undefined ? Number.NEGATIVE_INFINITY : now })
+    const [{ bootId }, ms, lead] = [beat, beat.uptimeMs - now, this.#lead]
+    if (lead === null || (lead.bootId === bootId ? ms > lead.ms : before !== undefined))
+      this.#lead = { bootId, ms }
   }
 
   /** Whether this guard, or else any, is at work. */
@@ -96,8 +117,23 @@ export class DeadlineFolder {
   /** Whether the file has a deadline for all containers of a lease that has not passed. */
   covers(lease: string): boolean {
     const [written, now] = [this.#written.get(lease), this.#now()]
-    if (written === undefined || now === null || hasPassed(written, now)) return false
+    if (written === undefined || now === null) return false
+    if (hasPassed(written, now) && !this.isRenewedByGuard(lease)) return false
     return isDeepStrictEqual(written.containers, this.#leases.get(lease)?.containers)
+  }
+
+  /** Whether a guard has renewed a lease in this agent's place, and the time that it has earned is not over. */
+  isRenewedByGuard(lease: string): boolean {
+    const now = this.#now()
+    if (now === null || !this.#renewal?.leases.includes(lease)) return false
+    return this.#heard
+      .values()
+      .some(({ bootId, renewed }) => bootId === now.bootId && (renewed?.[lease] ?? 0) > now.uptimeMs)
+  }
+
+  /** Sets which leases the guard may renew if this agent falls silent. A lease whose deadline is shortened or deleted drops out. */
+  entrust(order: RenewalOrder | undefined): void {
+    this.#renewal = order
   }
 
   /**
@@ -127,6 +163,7 @@ export class DeadlineFolder {
   /** Brings a deadline forward, if it is later than that. */
   shorten(lease: string, left: () => TimeLeft): void {
     const [before, now] = [this.#leases.get(lease), this.#now()]
+    this.#withdraw(lease)
     if (before === undefined) return
     const from = now?.bootId === before.bootId ? now.uptimeMs : 0
     const { stopInMs, killInMs } = left()
@@ -145,6 +182,7 @@ export class DeadlineFolder {
   }
 
   delete(lease: string): void {
+    this.#withdraw(lease)
     this.#leases.delete(lease)
   }
 
@@ -167,7 +205,7 @@ export class DeadlineFolder {
         ([lease, { containers }]) =>
           containers.length > 0 && !isDeepStrictEqual(containers, this.#written.get(lease)?.containers),
       )
-      const record = { serial: this.#clock.now(), leases: Object.fromEntries(leases) }
+      const record = { serial: this.#clock.now(), leases: Object.fromEntries(leases), renewal: this.#renewal }
       await writeRecord(join(this.#folder, DEADLINES_FILE), record, { mode: 0o644, isDurable })
       if (isDurable) await syncPath(this.#folder)
       this.#written = leases
@@ -190,6 +228,10 @@ export class DeadlineFolder {
   async forget(name: string): Promise<void> {
     await rm(join(this.#folder, name + HEARTBEAT_ENDING), { force: true })
     this.#heard.delete(name)
+  }
+
+  #withdraw(lease: string): void {
+    this.#renewal &&= { ...this.#renewal, leases: this.#renewal.leases.filter((each) => each !== lease) }
   }
 
   #now(): GuardTime | null {

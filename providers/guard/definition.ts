@@ -29,8 +29,8 @@ export interface GuardPlan {
 }
 
 /**
- * Returns the request that creates the guard. The guard has no network and no capabilities, and can write only to the shared folder and
- * the control groups. It is root only because root owns those groups and the engine's socket.
+ * Returns the request that creates the guard. The guard has no capabilities, and can write only to the shared folder and
+ * the control groups. It uses the host's network to dial other agents, and listens on nothing. It is root only because root owns those groups and the engine's socket.
  * If the agent runs in a container, the guard uses the agent's image.
  * @throws GuardError `GRD_UNSUPPORTED` if the engine cannot reach the folder or the socket of such an agent
  */
@@ -52,6 +52,7 @@ export function guardDefinition(plan: GuardPlan): HelperDefinition {
     lifetime: 'resident',
     labels: { [GUARD_LABELS.node]: node, [GUARD_LABELS.folder]: folder },
     image: own?.Image,
+    network: 'host',
     entrypoint: [...program.command, GUARD_ARGUMENT],
     env: [libraryPath(program.libraries), 'UV_THREADPOOL_SIZE=2'],
     mounts: [

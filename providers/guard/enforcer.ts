@@ -10,6 +10,8 @@ import {
   writeRecord,
 } from './files.ts'
 import { hasPassed, type Overdue, overdue, type RunningContainer } from './overdue.ts'
+import type { askForRenewal } from './renewal-wire.ts'
+import { GuardRenewals } from './renewals.ts'
 
 /** The engine as the guard uses it. */
 export interface GuardedEngine {
@@ -31,6 +33,7 @@ interface EnforcerCollaborators {
   readonly engine: GuardedEngine
   /** Kills containers without the engine. */
   readonly killGroups: (ids: readonly string[]) => void
+  readonly ask: typeof askForRenewal
   readonly now: () => GuardTime
   readonly say: (line: string) => void
 }
@@ -50,6 +53,7 @@ const FORSAKEN_MS = 3_600_000
 export class Enforcer {
   readonly #options: EnforcerOptions
   readonly #with: EnforcerCollaborators
+  readonly #renewals: GuardRenewals
   /** The requests that the engine has not answered yet. */
   readonly #asked = new Set<string>()
   #running: readonly RunningContainer[] = []
@@ -63,6 +67,7 @@ export class Enforcer {
   constructor(options: EnforcerOptions, collaborators: EnforcerCollaborators) {
     this.#options = options
     this.#with = collaborators
+    this.#renewals = new GuardRenewals(collaborators)
     this.#readAtMs = collaborators.now().uptimeMs
     this.#changedAtMs = this.#readAtMs
   }
@@ -72,9 +77,10 @@ export class Enforcer {
     const { name, folder, withRunOnce } = this.#options
     // The list must be older than the deadlines: the agent writes a deadline first and starts the container afterwards.
     const running = this.#running
-    const deadlines = await this.#read()
+    const written = await this.#read()
     const now = this.#with.now()
-    if (deadlines === undefined) return
+    if (written === undefined) return
+    const deadlines = written && this.#renewals.extend(written, running, now)
     const due = overdue(running, deadlines, now, withRunOnce)
     for (const each of due) this.#end(each)
     const ids = Object.values(deadlines?.leases ?? {}).flatMap(({ bootId, killAtMs, ids = [] }) =>
@@ -83,13 +89,16 @@ export class Enforcer {
     // This is repeated, because an engine that wakes up carries out the starts that it has been asked for meanwhile.
     if (ids.length > 0) this.#once('groups', async () => this.#with.killGroups(ids))
     const isLate = deadlines === null || Object.values(deadlines.leases).some((each) => hasPassed(each, now))
-    if (isLate || now.uptimeMs - this.#listedAtMs >= LIST_MS) this.#list(isLate ? null : LEASE_LABEL, now)
+    // Containers with the optional label, or with none, matter only once a deadline is at stake.
+    const label = isLate || this.#renewals.isAgentSilent ? null : LEASE_LABEL
+    if (isLate || now.uptimeMs - this.#listedAtMs >= LIST_MS) this.#list(label, now)
     if (now.uptimeMs - this.#changedAtMs >= FORSAKEN_MS && due.length === 0 && this.#problem === null)
       this.#ask('removing this guard, as its agent is gone', () => this.#with.engine.remove(name))
     if (this.#problem === undefined) return
     const problem = deadlines === null ? 'it cannot read the deadlines' : this.#problem
+    const heartbeat = { ...now, problem, renewed: this.#renewals.stopTimes }
     // Without heartbeats the agent replaces this guard.
-    this.#once('heartbeat', () => writeRecord(join(folder, name + HEARTBEAT_ENDING), { ...now, problem }))
+    this.#once('heartbeat', () => writeRecord(join(folder, name + HEARTBEAT_ENDING), heartbeat))
   }
 
   /** Null if they are lost; undefined if this guard has just started and cannot tell yet. */

@@ -9,7 +9,7 @@ export interface Fence {
   expectClaim(isExpected: boolean): void
   /**
    * `may-run`: this host holds the lease, and the guard knows that. Ask before each start. `must-stop`: stop what runs, within
-   * `graceSeconds`. `unknown`: the agent has just started, is about to restart or is replacing the guard, so start nothing and
+   * `graceSeconds`. `unknown`: the agent has just started or stood still, is about to restart or is replacing the guard, so start nothing and
    * stop nothing.
    */
   standing(name: string): 'may-run' | 'must-stop' | 'unknown'

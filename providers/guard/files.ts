@@ -7,6 +7,9 @@ import { constants } from 'node:fs'
 import { open, readFile } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { fieldsOf, isObject, parseJson } from '../../runtime/json.ts'
+import { readOrEmpty } from '../../runtime/read.ts'
+
+type StoredRecord = Readonly<Record<string, unknown>>
 
 /** The label whose value names the lease of a container. Without a deadline for that lease, the container may not run. */
 export const LEASE_LABEL = 'io.constellation.lease'
@@ -33,17 +36,38 @@ export interface GuardDeadline {
   readonly ids?: readonly string[]
 }
 
+/** Lets the guard renew leases while the agent is silent. An older agent leaves it out, which also takes back what the guard has earned. */
+export interface RenewalOrder {
+  /** The id of the session that holds the leases. */
+  readonly session: string
+  readonly leases: readonly string[]
+  /** The mesh ports of the agents that pass a renewal on. */
+  readonly peers: readonly { readonly host: string; readonly port: number }[]
+  /** The first bytes of a connection to them, and the key of the session, in hexadecimal. */
+  readonly greeting: string
+  readonly key: string
+  /** As in `LeaseTiming`. */
+  readonly stopMs: number
+  readonly killMs: number
+  /** The guard renews between these times after the agent's last renewal. */
+  readonly afterMs: number
+  readonly untilMs: number
+}
+
 /** What the agent writes. */
 export interface GuardDeadlines {
   /** Differs in each write, so the guard can tell that there still is an agent. */
   readonly serial: number
   readonly leases: Readonly<Record<string, GuardDeadline>>
+  readonly renewal?: RenewalOrder | undefined
 }
 
 /** What a guard writes, four times a second. */
 export interface Heartbeat extends GuardTime {
   /** Why it cannot use the engine; null if it can. */
   readonly problem: string | null
+  /** By lease, the uptime of the stop signal that the guard's own renewals have earned. */
+  readonly renewed?: Readonly<Record<string, number>>
 }
 
 /**
@@ -69,22 +93,43 @@ export async function writeRecord(
 
 /** Null if the file is missing or damaged. */
 export async function readDeadlines(path: string): Promise<GuardDeadlines | null> {
-  const { serial, leases } = await readRecord(path)
+  const { serial, leases, renewal } = await readRecord(path)
   if (typeof serial !== 'number' || !isObject(leases) || !Object.values(leases).every(isDeadline)) return null
-  return { serial, leases: leases as GuardDeadlines['leases'] }
+  return { serial, leases: leases as GuardDeadlines['leases'], ...(isOrder(renewal) && { renewal }) }
 }
 
 /** Null if the file is missing or damaged, or its guard has not started yet. */
 export async function readHeartbeat(path: string): Promise<Heartbeat | null> {
-  const { bootId, uptimeMs, problem } = await readRecord(path)
-  if (typeof bootId !== 'string' || typeof uptimeMs !== 'number') return null
-  return { bootId, uptimeMs, problem: typeof problem === 'string' ? problem : null }
+  return heartbeatIn(await readRecord(path))
 }
 
-async function readRecord(path: string): Promise<Readonly<Record<string, unknown>>> {
-  const text = await readFile(path, 'utf8').catch(() => '')
+/** As `readHeartbeat`, for a caller that cannot wait. */
+export function readHeartbeatSync(path: string): Heartbeat | null {
+  return heartbeatIn(recordIn(readOrEmpty(path)))
+}
+
+function heartbeatIn({ bootId, uptimeMs, problem, renewed }: StoredRecord): Heartbeat | null {
+  if (typeof bootId !== 'string' || typeof uptimeMs !== 'number') return null
+  const times = isObject(renewed) && { renewed: renewed as Record<string, number> }
+  return { bootId, uptimeMs, problem: typeof problem === 'string' ? problem : null, ...times }
+}
+
+async function readRecord(path: string): Promise<StoredRecord> {
+  return recordIn(await readFile(path, 'utf8').catch(() => ''))
+}
+
+function recordIn(text: string): StoredRecord {
   const [, sum, json = ''] = /^(\d+) ([^\n]*)\n/.exec(text) ?? []
   return fieldsOf(sum === String(crc32(json)) ? parseJson(json) : null)
+}
+
+function isOrder(value: unknown): value is RenewalOrder {
+  const { session, greeting, key, leases, peers, stopMs, killMs, afterMs, untilMs } = fieldsOf(value)
+  return (
+    [session, greeting, key].every((text) => typeof text === 'string') &&
+    [stopMs, killMs, afterMs, untilMs].every((ms) => typeof ms === 'number') &&
+    [leases, peers].every(Array.isArray)
+  )
 }
 
 function isDeadline(value: unknown): boolean {

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { killContainers, livingContainers } from '../../runtime/container-groups.ts'
 import { Enforcer, type GuardedEngine, TICK_MS } from './enforcer.ts'
 import { INSIDE, WITH_RUN_ONCE } from './invocation.ts'
+import { askForRenewal } from './renewal-wire.ts'
 
 const ANSWER_MS = 20_000
 /** The container has ended already, or is gone. */
@@ -66,7 +67,7 @@ export async function runGuard([name = '', ...flags]: readonly string[]): Promis
     uptimeMs: Math.round(Number.parseFloat(readFileSync('/proc/uptime', 'latin1')) * 1000),
   })
   const options = { name, folder: INSIDE.folder, withRunOnce: flags.includes(WITH_RUN_ONCE) }
-  const enforcer = new Enforcer(options, { engine, killGroups, now, say })
+  const enforcer = new Enforcer(options, { engine, killGroups, ask: askForRenewal, now, say })
   // The first process of a container ignores a signal for which it has no handler.
   process.on('SIGTERM', () => process.exit(0))
   say('guarding')

@@ -3,6 +3,7 @@ import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import { skipped } from '../../findings/finding.ts'
 import { addressSources } from './address-findings.ts'
+import { relayRenewals } from './guard/renewal-relay.ts'
 import { addDockerRoutes } from './routes.ts'
 import type { DockerConfig } from './settings.ts'
 import { besideOthers, NOT_SET } from './unread.ts'
@@ -22,6 +23,7 @@ export function setUp(host: Host<DockerConfig | null>): void {
       summaries: () => [isChosen() ? skipped('docker', 'providers.docker is off') : NOT_SET],
     })
   } else host.views.docker = followEngineModule().followEngine(host, settings)
+  relayRenewals(host)
   for (const source of addressSources(host)) host.findings.add(source)
   host.views.runOnceClaimants = async () =>
     (await import('./run-once-leases.ts')).runOnceClaimants(host.client)

@@ -1,13 +1,14 @@
 import type { Socket } from 'node:net'
 import { MeshError } from '../errors.ts'
 import type { Redeem } from '../transport/socket-connection.ts'
+import type { TicketHandler } from '../types.ts'
 
 const EXPECTED_MAX = 256
 
 /** The TCP connections that members have announced and that have not arrived yet. */
 export class Tickets {
   readonly #expected = new Map<string, (socket: Socket) => void>()
-  readonly #handlers: ((ticket: string) => boolean)[] = []
+  readonly #handlers: TicketHandler[] = []
 
   /**
    * Waits for the connection with this ticket until the signal aborts. It arrives paused.
@@ -31,7 +32,7 @@ export class Tickets {
   }
 
   /** Asks `handler` about each ticket that nobody has announced. See `Mesh.onTicket`. */
-  onUnannounced(handler: (ticket: string) => boolean): void {
+  onUnannounced(handler: TicketHandler): void {
     this.#handlers.push(handler)
   }
 
@@ -39,6 +40,10 @@ export class Tickets {
     const take = this.#expected.get(ticket)
     this.#expected.delete(ticket)
     if (take !== undefined) return take
-    return this.#handlers.some((handler) => handler(ticket)) ? (socket) => socket.destroy() : undefined
+    const answer = this.#handlers
+      .values()
+      .map((handler) => handler(ticket))
+      .find(Boolean)
+    return answer === true ? (socket) => socket.destroy() : answer || undefined
   }
 }

@@ -73,9 +73,11 @@ export class SecondAddresses {
     if (owner === undefined || name === undefined) throw impossible('it has no IPv4 address of its own')
     if (running().some(({ networks }) => networks.some((each) => each.name === name && each.isFixed)))
       throw impossible(`its network "${name}" has fixed addresses`)
-    const network = await this.#containers.call(signal, (docker, abortSignal) =>
-      docker.getNetwork(encodeURIComponent(name)).inspect({ abortSignal }),
+    const networks = await this.#containers.call(signal, (docker, abortSignal) =>
+      docker.listNetworks({ abortSignal }),
     )
+    const network = networks.find(({ Name }) => Name === name)
+    if (network === undefined) throw impossible(`its network "${name}" has gone`)
     const [run, subnet] = [runName(owner, first), subnetWithRoom(network, first)]
     const address = await this.#choosing.getOrInsertComputed(run, () =>
       this.#addressFor(run, subnet, running).finally(() => this.#choosing.delete(run)),

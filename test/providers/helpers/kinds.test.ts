@@ -54,7 +54,7 @@ t.test('each kind has the name and the label by which other releases and the pac
 t.test('each kind that runs has these privileges and no others', async (t) => {
   const { archive: _archive, placeholder: _placeholder, ...running } = all
   t.strictSame(describe(running, privilegesOf), {
-    guard: 'root writes',
+    guard: 'root network=host writes',
     pools: 'root default-capabilities SYS_ADMIN unconfined pid=host writes',
     link: 'root NET_RAW network=net',
     anchor: '65534:65534',

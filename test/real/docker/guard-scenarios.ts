@@ -89,7 +89,7 @@ t.test('the guard on a real Docker engine', { timeout: 240_000 }, async (t) => {
     await guard.write()
   }
   const [first = ''] = await guards()
-  t.match((await inspect(first)).HostConfig, { NetworkMode: 'none', CapDrop: ['ALL'], ReadonlyRootfs: true })
+  t.match((await inspect(first)).HostConfig, { NetworkMode: 'host', CapDrop: ['ALL'], ReadonlyRootfs: true })
 
   await t.test(
     'at the deadline it stops, then kills, also what is paused; other containers run on',

@@ -54,15 +54,15 @@ export const BUGS: readonly Bug[] = [
     edits: [
       {
         file: 'providers/guard/enforcer.ts',
-        from: 'if (deadlines === undefined) return',
-        to: 'if (deadlines === undefined || Object.values(deadlines?.leases ?? {}).some((each) => hasPassed(each, now))) return',
+        from: 'for (const each of due) this.#end(each)',
+        to: 'if (Object.values(deadlines?.leases ?? {}).some((each) => hasPassed(each, now))) return',
       },
     ],
     scene: [SCENES, 'a copy that runs once'],
     says: /after a frozen agent/,
   },
   {
-    sentence: 'the guard of a project has no patience with an agent that stalls',
+    sentence: 'the guard of a project has no patience with a network that stalls',
     edits: [{ file: 'providers/guard/timing.ts', from: 'stopMs: 8_000', to: 'stopMs: 4_000' }],
     scene: [SCENES, 'a short trouble'],
     says: /it runs on after/,

@@ -9,6 +9,7 @@ import type { LeaseTiming } from '../../../../providers/guard/timing.ts'
 import type { Clock, Timers } from '../../../../runtime/clock.ts'
 import { Listeners } from '../../../../runtime/listeners.ts'
 import { within } from '../../../../runtime/wait.ts'
+import type { RenewalAccess } from './renewal-relay.ts'
 
 const HEARTBEAT_WAIT_MS = 2_000
 
@@ -21,6 +22,8 @@ export interface GuardedCollaborators {
   readonly log: Logger
   /** Asked when a part is stopped: whether the agent may be back in a moment. Never rejects. */
   readonly mayReturn: () => Promise<boolean>
+  /** Returns what the guard needs to renew a session by itself; null if it cannot. */
+  readonly renewalAccess?: (session: string) => RenewalAccess | null
 }
 
 interface GuardedLeasesOptions
@@ -125,6 +128,12 @@ export class GuardedLeases {
     return guard.isAtWork && guard.deadlines.covers(this.#options.prefix + name)
   }
 
+  /** Whether only the guard's renewals keep a lease now. The agent then starts nothing, and leaves the stop to the guard. */
+  isKeptByGuard(name: string): boolean {
+    const { deadlines } = this.#with.guard
+    return this.claims.validForMs === 0 && deadlines.isRenewedByGuard(this.#options.prefix + name)
+  }
+
   /** Gives a lease back. None of its containers may run any more. */
   release(name: string): void {
     const wasHeld = this.claims.holds(name)
@@ -159,7 +168,10 @@ export class GuardedLeases {
     if (timing.validMs < timing.stopMs) for (const name of lapsed) guard.deadlines.onlyKill(prefix + name)
     this.#held = held
     guard.need(prefix, held.length > 0)
-    for (const name of held.filter((each) => !this.surrendered.has(each)))
+    const kept = held.filter((name) => !this.surrendered.has(name))
+    // While the session is not valid here, the agent does not know what it holds, and the guard's last order stays.
+    if (this.claims.known && this.claims.validForMs > 0) this.#entrust(kept)
+    for (const name of kept)
       guard.deadlines.set(
         prefix + name,
         () => this.#left(this.claims.validForMs),
@@ -171,6 +183,20 @@ export class GuardedLeases {
     guard.write().then(
       () => this.#told === this.#covered() || this.#tell(),
       (error: unknown) => log.debug({ err: error }, 'the deadlines of the guard were not written'),
+    )
+  }
+
+  /** Lets the guard renew these leases if this agent falls silent. */
+  #entrust(names: readonly string[]): void {
+    const { guard, renewalAccess } = this.#with
+    const { prefix, timing } = this.#options
+    const { stopMs, killMs, guardRenews } = timing
+    const { session } = this.claims
+    if (guardRenews === undefined) return
+    const access = session !== null && names.length > 0 && renewalAccess?.(session)
+    const leases = names.map((name) => prefix + name)
+    guard.deadlines.entrust(
+      access ? { session, leases, ...access, stopMs, killMs, ...guardRenews } : undefined,
     )
   }
 
@@ -204,6 +230,7 @@ export class GuardedLeases {
   #detach(): void {
     for (const unsubscribe of this.#unsubscribe) unsubscribe()
     this.#held = []
+    this.#entrust([])
     this.#with.guard.need(this.#options.prefix, false)
   }
 }

@@ -13,6 +13,7 @@ import { finding } from '../codes.ts'
 import type { DockerConfig } from '../settings.ts'
 import type { GuardedCollaborators } from './guarded-leases.ts'
 import { PROJECT_CLAIMS } from './project-fence.ts'
+import { renewalAccess } from './renewal-relay.ts'
 
 /** Gives this host its guard. That runs whatever the settings say, since it also removes the guard of an earlier run. */
 export function setUpGuard(
@@ -56,7 +57,7 @@ export function setUpGuard(
     forGood ??= isStoppedForGood(clock)
     return !(await forGood)
   }
-  return { guard, source, client, clock, log, mayReturn }
+  return { guard, source, client, clock, log, mayReturn, renewalAccess: renewalAccess(host) }
 }
 
 const LATE_REMEDY =

@@ -98,6 +98,7 @@ export class ProjectFence implements Fence {
     if (guard.problem !== null) return `this host has no guard: ${guard.problem}`
     if (claims.holds(name))
       return this.#leases.isCovered(name) ? 'this node holds the lease' : 'it waits for the guard'
+    if (this.#leases.isKeptByGuard(name)) return 'the guard keeps the lease until the agent has renewed it'
     if (client.status().leader === null) return 'the lease cannot be confirmed without a leader'
     if (!guard.isAtWork) return 'it waits for the guard'
     const holder = claims.get(name)?.holder
@@ -152,12 +153,14 @@ export class ProjectFence implements Fence {
     const { guard, clock } = this.#with
     const { claims } = this.#leases
     if (this.#phase !== 'running') return this.#phase === 'away' ? 'unknown' : 'must-stop'
+    guard.deadlines.catchUp()
     if (!claims.known) {
       // The deadline from the run before holds, if there is a guard to keep it.
       const isNew = clock.now() - this.#startedAtMs < SILENT_MS
       return (guard.isAtWork ? this.#leases.isCovered(name) : isNew) ? 'unknown' : 'must-stop'
     }
-    if (!claims.holds(name) || guard.isLost || this.#leases.surrendered.has(name)) return 'must-stop'
+    if (guard.isLost || this.#leases.surrendered.has(name)) return 'must-stop'
+    if (!claims.holds(name)) return this.#leases.isKeptByGuard(name) ? 'unknown' : 'must-stop'
     return this.#leases.isCovered(name) ? 'may-run' : 'unknown'
   }
 

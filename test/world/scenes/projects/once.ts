@@ -13,7 +13,11 @@ const MISSING_MS_MAX = 30_000
 /** By then the guard would have stopped a copy whose lease was not renewed. */
 const DEADLINE_MS = 12_000
 const MOVES: readonly (readonly [what: string, inflict: (holder: Server) => unknown, leads: boolean])[] = [
-  ['a frozen agent', FAULTS['a frozen agent'], false],
+  [
+    'a frozen agent whose guard is cut off',
+    (holder) => [FAULTS['a frozen agent'](holder), FAULTS['a pulled cable'](holder)],
+    false,
+  ],
   ['a pulled cable', FAULTS['a pulled cable'], true],
   ['an agent that stays dead', FAULTS['an agent that stays dead'], true],
   ['a power cut', FAULTS['a power cut'], false],
@@ -73,6 +77,8 @@ t.test('a short trouble of its host, or the loss of the leader, stops no copy th
       },
       'a stall of 5 s': () =>
         sleep(5000, FAULTS['a frozen agent'](n1)).then(() => n1.agent.process?.kill('SIGCONT')),
+      'a stall of the network for 5 s': () =>
+        sleep(5000, FAULTS['a pulled cable'](n1)).then((heal) => heal()),
       'the loss of the guard': () =>
         dockerOf(n1.host).ask(`DELETE /containers/${guardsOn(n1)[0]}?force=true`),
       'the loss of the leader': () => crown(n2).then(() => n2.host.powerOff()),
