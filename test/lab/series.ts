@@ -9,6 +9,7 @@ import type { Group } from './projects/groups.ts'
 const SERIES: readonly (readonly string[])[] = [
   ['speed-plan', 'speed-deploy', 'speed-guard', 'speed-update', 'speed-ten'],
   ['speed-move', 'speed-switch', 'confirm-speed'],
+  ['speed-restart', 'speed-silent'],
   ['projects-updates', 'projects-page', 'projects-sources', 'projects-commands'],
   ['projects-data', 'projects-gitea', 'projects-examples', 'projects-swarm'],
   ['standby-takeover', 'standby-moves', 'standby-light'],

@@ -5,6 +5,7 @@ import { MOVE } from './move.ts'
 import { PLAN } from './plan.ts'
 import { RESTART } from './restart.ts'
 import { FIRST_DEPLOY, TEN_COPIES, UPDATE } from './rollouts.ts'
+import { SILENT_AGENT } from './silent-agent.ts'
 import { SWITCH } from './switch.ts'
 
 /** For the command line, where it stands among the rows. */
@@ -13,6 +14,11 @@ export const SPEED = { name: 'speed', what: 'all groups that begin with speed-' 
 export const SPEED_GROUPS: readonly Group[] = [
   { name: 'speed-guard', what: 'a power cut under a project that runs once', scenes: [GUARDED_FAILOVER] },
   { name: 'speed-restart', what: 'what a restart of the agent costs an unpublished port', scenes: [RESTART] },
+  {
+    name: 'speed-silent',
+    what: "what a dead or frozen agent costs its host's Gitea",
+    scenes: [SILENT_AGENT],
+  },
   PLAN,
   { name: 'speed-deploy', what: 'the first deploy of a site', scenes: FIRST_DEPLOY },
   { name: 'speed-update', what: 'an update of two copies, beside swarm and plain Compose', scenes: UPDATE },
