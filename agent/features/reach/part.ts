@@ -1,9 +1,10 @@
 import { hostOf } from '../../../discovery/catalog/node-view.ts'
 import { parseRange } from '../../../providers/reach/addresses.ts'
-import { DirectRoutes } from '../../../providers/reach/direct/direct-routes.ts'
+import type { DirectRoutes } from '../../../providers/reach/direct/direct-routes.ts'
 import type { SecondAddresses } from '../../../providers/reach/direct/second-addresses.ts'
 import type { ReachOptions } from '../../../providers/reach/options.ts'
 import { Reach } from '../../../providers/reach/reach.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { Host } from '../../contract/host.ts'
 import { anyProxy } from './any.ts'
 import { nameSource, serviceSource } from './any-findings.ts'
@@ -17,6 +18,11 @@ import { reportContext } from './report/context.ts'
 import { addReachRoute } from './report/route.ts'
 import type { ReachConfig } from './settings.ts'
 import { tunnelProbes } from './tunnel-probe.ts'
+
+const directRoutesModule = onFirstUse<typeof import('../../../providers/reach/direct/direct-routes.ts')>(
+  import.meta,
+  '../../../providers/reach/direct/direct-routes.ts',
+)
 
 /** Carries connections to other hosts. It runs on every node, since a label on any host can ask for a tunnel. */
 export function setUp(host: Host<ReachConfig>): void {
@@ -84,7 +90,7 @@ function setUpDirectRoutes(host: Host): DirectRoutes | null {
       { node, dataDir: host.config().dataDir },
       engine,
     )
-  const direct = new DirectRoutes({
+  const direct = new (directRoutesModule().DirectRoutes)({
     source,
     local: catalog.local,
     addresses: () => (addresses ??= load()),

@@ -10,8 +10,8 @@ import {
   etagWith,
   joinedRoutes,
 } from '../../../providers/traefik/view/additions.ts'
-import { withDirectPlaces } from '../../../providers/traefik/view/direct.ts'
 import { DurationError, parseGoDuration } from '../../../runtime/duration.ts'
+import { onFirstUse } from '../../../runtime/on-first-use.ts'
 import type { FeatureViews } from '../../contract/views.ts'
 import type { ErrorAnswer } from '../../http/base/error-answers.ts'
 import { badRequest, ClientGoneError, HttpError } from '../../http/base/errors.ts'
@@ -37,6 +37,11 @@ import {
 } from './poller.ts'
 import type { ReloadableTraefik } from './reloadable-traefik.ts'
 import { uiRouteFor } from './ui-route.ts'
+
+const directModule = onFirstUse<typeof import('../../../providers/traefik/view/direct.ts')>(
+  import.meta,
+  '../../../providers/traefik/view/direct.ts',
+)
 
 /** What answers polls. */
 export type Polled = Pick<
@@ -142,7 +147,7 @@ export class PollRoute {
     const logins = this.#views.logins?.additions(document, poller, pingPortOf(request) !== null) ?? null
     const added = [logins, routes, uiRouteFor(request, this.#traefik)].reduce(joinedRoutes)
     const direct = reachesContainers(request) ? this.#views.directRoutes?.current() : null
-    const joined = withDirectPlaces(document.objects, direct ?? null, added)
+    const joined = direct ? directModule().withDirectPlaces(document.objects, direct, added) : added
     const proxy = this.#admittedProxy(request)
     if (entryPoints === undefined) return { routes: joined, certificates, proxy }
     const all = withoutNameClashes(document.objects, entryPoints.join(' '), joined)

@@ -13,10 +13,9 @@ const PLACE = /^(\w+:\/\/(?:[^/?#]*@)?)?([\d.]+:\d+)(?=$|[/?#])/
 /** Leads the Traefik of this host past the tunnels to the containers of this host, so that their sites and logins outlast the agent. */
 export function withDirectPlaces(
   objects: Objects,
-  direct: DirectPlaces | null,
+  direct: DirectPlaces,
   routes: Additions['routes'],
 ): Additions['routes'] {
-  if (direct === null) return routes
   return {
     tag: `${routes?.tag} ${direct.tag}`,
     get value() {

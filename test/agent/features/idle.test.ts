@@ -57,6 +57,7 @@ const WORKERS = [
   'providers/public-dns/webhook/writer.ts',
   'providers/reach/any/balancer.ts',
   'providers/reach/bytes/carrier.ts',
+  'providers/reach/direct/direct-routes.ts',
   'providers/restic/host-restic.ts',
   'providers/roles/mongodb/driver.ts',
   'providers/roles/redis/driver.ts',
