@@ -106,7 +106,13 @@ class AgentProcess {
     this.#running = { agent, address }
     await agent.start()
     await this.#ready(agent.statusLine())
-    const statusTimer = setInterval(() => void this.#notifier.status(agent.statusLine()), STATUS_MS)
+    let told = ''
+    const statusTimer = setInterval(() => {
+      const line = agent.statusLine()
+      // Each message costs a process.
+      if (line !== told) void this.#notifier.status(line)
+      told = line
+    }, STATUS_MS)
     try {
       while (!signal.aborted && !(await address.look())) await pauseBy(coarseTimers, LOOK_MS, signal)
     } finally {

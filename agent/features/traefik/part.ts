@@ -1,3 +1,5 @@
+import { textToKey } from '../../../consensus/client.ts'
+import type { HeldPolls } from '../../../providers/traefik/polls/held-polls.ts'
 import { bootIdOf } from '../../../runtime/boot-id.ts'
 import { MetricGroup } from '../../../runtime/metrics.ts'
 import type { Host } from '../../contract/host.ts'
@@ -97,8 +99,17 @@ export function setUp(host: Host<TraefikConfig | null>): void {
   host.run('traefik', traefik.memory)
   host.run('silent hosts', traefik.silent)
   host.run('held polls', traefik.held)
+  alertHeldPolls(host, traefik.held)
   host.run('the Traefik of this host', traefik.own, { startsEarly: true })
   host.run('the watch on Traefik', watchOwnTraefik(host, traefik.own, pollers))
+}
+
+/** Tells the held polls of all that a document is made from. The agent's own keys hold the memory of routes, logins and certificates. */
+function alertHeldPolls(host: Host, { alert }: HeldPolls): void {
+  host.catalog.store.onChange({ kind: 'all' }, alert)
+  host.membership.onChange(alert)
+  host.onConfig(alert)
+  host.client.watch({ kind: 'prefix', prefix: textToKey('constellation/') }, alert)
 }
 
 /** A project tells of its own services, so only the others are applications here. */

@@ -1,7 +1,10 @@
 import type { Timer, Timers } from '../../../runtime/clock.ts'
+import { COARSE_MS } from '../../../runtime/coarse-timers.ts'
 
-/** How often the held polls are looked at. While nothing changes, a look costs one comparison for each variant. */
+/** How often the held polls are looked at after an event. While nothing changes, a look costs one comparison for each variant. */
 const LOOK_MS = 50
+/** For how long that goes on. A change may settle for a second, and a suspect host is dialled for 0.6 s. */
+const ALERT_MS = 2000
 /** Rendering for a catalog that never rests gets this share of the time. */
 const SHARE = 0.1
 /** It may use its share of this time in advance, so that one slow look does not delay the next change. No pause is longer. */
@@ -21,8 +24,8 @@ interface Wish {
 }
 
 /**
- * Holds polls until their document changes. One timer looks for all of them. It needs no events, so it also sees what changes
- * by the clock alone, and any number of changes between two looks cost one rendering.
+ * Holds polls until their document changes. One timer looks for all of them, so any number of changes between two looks cost one
+ * rendering. It looks often after an event, and otherwise twice a second, for what changes by the clock alone.
  */
 export class HeldPolls {
   readonly #timers: Timers
@@ -32,6 +35,8 @@ export class HeldPolls {
   /** Until when the share is used up. */
   #usedUntil = Number.NEGATIVE_INFINITY
   #isStopped = false
+  #alertUntil = Number.NEGATIVE_INFINITY
+  #isResting = false
 
   constructor(timers: Timers) {
     this.#timers = timers
@@ -57,8 +62,19 @@ export class HeldPolls {
       const deadline = this.#timers.after(wish.waitMs, release)
       signal.addEventListener('abort', release)
       this.#held.set(wish, release)
+      // No event tells that an agent has its first document.
+      if (wish.etag === null) this.alert()
       this.#schedule()
     })
+  }
+
+  /** Hears of an event that may change a document. */
+  readonly alert = (): void => {
+    this.#alertUntil = this.#timers.now() + ALERT_MS
+    if (!this.#isResting) return
+    this.#next?.cancel()
+    this.#next = null
+    this.#schedule()
   }
 
   async start(): Promise<void> {}
@@ -70,8 +86,12 @@ export class HeldPolls {
   }
 
   #schedule(): void {
-    if (this.#held.size === 0) return
-    this.#next ??= this.#timers.after(Math.max(0, this.#notBefore - this.#timers.now()), () => this.#look())
+    if (this.#held.size === 0 || this.#next !== null) return
+    const now = this.#timers.now()
+    this.#isResting = now >= this.#alertUntil
+    // A resting look shares its wake-up with the coarse timers.
+    const restMs = this.#isResting ? COARSE_MS - (now % COARSE_MS) + 1 : 0
+    this.#next = this.#timers.after(Math.max(restMs, this.#notBefore - now), () => this.#look())
   }
 
   #look(): void {
@@ -88,6 +108,7 @@ export class HeldPolls {
       }
     }
     const now = this.#timers.now()
+    if (etags.values().some((etag) => etag === null)) this.#alertUntil = now + ALERT_MS
     const usedUntil = Math.max(this.#usedUntil, began) + (now - began) / SHARE
     this.#usedUntil = Math.min(usedUntil, now + 2 * ADVANCE_MS)
     this.#notBefore = Math.max(now + LOOK_MS, this.#usedUntil - ADVANCE_MS)

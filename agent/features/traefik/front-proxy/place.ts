@@ -28,7 +28,7 @@ export function ownContainers({ containers }: Pick<FeatureViews, 'containers'>):
   return containers?.source.fates().map(({ translation }) => translation.container) ?? []
 }
 
-/** Returns the addresses of a proxy that its container on this host has lost. A held poll asks 20 times a second, so the answer is kept until a container changes. */
+/** Returns the addresses of a proxy that its container on this host has lost. A held poll asks up to 20 times a second, so the answer is kept until a container changes. */
 export function lostHere(proxy: FrontProxy, views: Pick<FeatureViews, 'containers'>): readonly string[] {
   const fates = views.containers?.source.fates()
   if (fates === undefined) return []

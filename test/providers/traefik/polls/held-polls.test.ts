@@ -28,9 +28,20 @@ t.test('a poll is held until the document changes, or for its time', async (t) =
   void hold()
   timers.advance(1000)
   view.etag = 'b'
+  held.alert()
   timers.advance(50)
   t.equal(held.size, 0)
   t.same(timers.pending(), [], 'nothing runs while no poll is held')
+})
+
+t.test('without an event it looks twice a second, which still shows a change', async (t) => {
+  const { timers, held, view, hold } = setUp()
+  void hold()
+  timers.advance(3010)
+  t.equal(view.looks, 6)
+  view.etag = 'b'
+  timers.advance(500)
+  t.equal(held.size, 0)
 })
 
 t.test('while there is no document, a poll waits for the first', async (t) => {
@@ -46,9 +57,12 @@ t.test('while there is no document, a poll waits for the first', async (t) => {
 })
 
 t.test('many polls share one look, and slow renderings get a tenth of the time', async (t) => {
-  const { timers, view, hold } = setUp()
+  const { timers, held, view, hold } = setUp()
   for (let i = 0; i < 500; i++) void hold()
   view.costMs = 100
+  const alerts = () => timers.after(100, () => [held.alert(), alerts()])
+  held.alert()
+  alerts()
   timers.advance(400)
   t.equal(view.looks, 3, 'the first few are not delayed')
   timers.advance(3100)
@@ -63,6 +77,7 @@ t.test('the end of the client, the bound, an error and the stop all release', as
   await left
   view.etag = 'broken'
   const failed = hold()
+  held.alert()
   timers.advance(50)
   await failed
   let answered = 0
