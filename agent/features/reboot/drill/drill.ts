@@ -30,6 +30,7 @@ export class Drill {
   readonly #with: DrillCollaborators
   /** Its reason says why the drill ends early. */
   readonly #interrupted = new AbortController()
+  readonly #fetched = Promise.withResolvers<void>()
   #askedAt = performance.now()
   #progress: string
   #results: ReadonlyMap<Probe, RouteReport['result']> = new Map()
@@ -46,7 +47,13 @@ export class Drill {
   /** Returns where it stands. The drill goes on only while somebody calls this. */
   poll(): DrillState {
     this.#askedAt = performance.now()
+    if (this.#report !== null) this.#fetched.resolve()
     return { id: this.id, progress: this.#progress, report: this.#report }
+  }
+
+  /** Resolves when a poll has got the report. */
+  get fetched(): Promise<void> {
+    return this.#fetched.promise
   }
 
   interrupt(reason: string): void {

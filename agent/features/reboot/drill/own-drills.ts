@@ -2,6 +2,7 @@ import { PROJECT_LEASES } from '../../../../providers/guard/lease-names.ts'
 import { DEFAULT_ENTRY_PORTS } from '../../../../providers/traefik/local-request.ts'
 import { fieldsOf } from '../../../../runtime/json.ts'
 import { inTurns } from '../../../../runtime/steps.ts'
+import { within } from '../../../../runtime/wait.ts'
 import { optionsOf } from '../../../config/feature-settings.ts'
 import type { Host } from '../../../contract/host.ts'
 import { TRAEFIK_SETTINGS } from '../../traefik/settings.ts'
@@ -13,7 +14,7 @@ import { DrillKeys } from './keys.ts'
 import { portIntervalMsOf, portTargetsOf } from './ports.ts'
 import { intervalMsOf, Probes } from './probes.ts'
 import { type Target, targetsOf } from './targets.ts'
-import { DURATION_S } from './timing.ts'
+import { DURATION_S, POLL_MS } from './timing.ts'
 import { entryOf } from './visit.ts'
 
 /** Each route gets at least so many requests while the host is out. */
@@ -59,10 +60,13 @@ export class OwnDrills {
     return kind === 'begin' && plan.obstacles.length === 0 ? this.#begin(drilled, probes, seconds) : plan
   }
 
-  /** Puts the drilled host back before this agent stops. */
+  /** Puts the drilled host back before this agent stops, and lets the command fetch the report. */
   async stop(): Promise<void> {
-    this.#latest?.drill.interrupt(`the agent of ${this.#host.node} stops`)
-    await this.#latest?.ended
+    if (this.#latest === null) return
+    const { drill, ended } = this.#latest
+    drill.interrupt(`the agent of ${this.#host.node} stops`)
+    await ended
+    await within(this.#host.clock, 2 * POLL_MS, drill.fetched, () => {})
   }
 
   async #plan(drilled: DrilledHost, seconds: number): Promise<{ plan: DrillPlan; probes: Probes }> {

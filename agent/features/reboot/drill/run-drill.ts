@@ -8,10 +8,9 @@ import type { Consequence } from '../../../contract/consequence.ts'
 import { untilSignal } from '../../../process/signals.ts'
 import type { DrillPlan, DrillReport, DrillState } from './answers.ts'
 import { planLines, reportLines, verdictOf } from './text.ts'
-import { SILENCE_MS } from './timing.ts'
+import { POLL_MS, SILENCE_MS } from './timing.ts'
 
 const PATH = '/api/v1/drill'
-const POLL_MS = 500
 
 /** The flags of `constellation drill`. */
 export interface DrillOptions extends ClientOptions {
