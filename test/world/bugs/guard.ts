@@ -58,7 +58,8 @@ export const BUGS: readonly Bug[] = [
     sentence: 'the lease of a project has no lock delay',
     edits: [
       { file: TIMING, from: 'lockDelayMs: 3_500', to: 'lockDelayMs: 1' },
-      { file: 'providers/guard/program.ts', from: '/stop?t=', to: '/kill?signal=SIGCONT&t=' },
+      // The container then lives until the kill, as one does that ignores its stop signal.
+      { file: 'providers/guard/program.ts', from: 'graceSeconds) => void (', to: '_) => void (false && ' },
       { file: TIMING, from: 'killMs: 9_000', to: 'killMs: 11_500' },
     ],
     scene: [SCENES, `${CUT_OFF} 0`],
