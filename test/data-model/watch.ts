@@ -191,6 +191,15 @@ export class Watch {
         await this.writeByRoute(project, store, dir, living[store.history.length % living.length])
       }
     }
+    await this.writeThroughMounts(
+      mounted.filter(({ store }) => !written.has(store)),
+      projects,
+    )
+  }
+
+  /** Writes one marker into each store of these mounts that the projects may write to. It asks no agent. */
+  async writeThroughMounts(mounted: Look['mounted'], projects: readonly Project[]): Promise<void> {
+    const written = new Set<string>()
     for (const { store: id, project: name, dir } of mounted) {
       const project = projects.find((each) => each.name === name)
       const mount = project && mountsOf(project).find(({ store }) => store === id)

@@ -21,6 +21,7 @@ import { PAIR } from './pair.ts'
 import { PROJECTS } from './projects.ts'
 import { SET_BACK } from './set-back.ts'
 import { SETTINGS } from './settings.ts'
+import { SILENCE } from './silence.ts'
 import { SOPS } from './sops.ts'
 import { TRASH } from './trash.ts'
 
@@ -49,6 +50,7 @@ export const HOST_OPERATIONS: Readonly<Record<string, HostOperation>> = {
   ...HOSTS,
   ...CRASHES,
   ...ORDINARY,
+  ...SILENCE,
   ...PAIR,
   ...EVERY_HOST,
   ...SET_BACK,

@@ -207,14 +207,22 @@ export async function allowTakeover(
   host: Host,
   claimedMs?: number,
 ): Promise<void> {
+  for (const allow of await takeoverLosses(play, project, host, claimedMs)) allow()
+}
+
+/** As `allowTakeover`, but each loss is allowed only when its function is called, and so includes the markers written until then. */
+export async function takeoverLosses(
+  play: Play,
+  project: Project,
+  host: Host,
+  claimedMs?: number,
+): Promise<(() => void)[]> {
   const detail = await play.watch.detail(project)
-  for (const { standby } of detail === null ? [] : (detail.groups ?? [detail])) {
-    if (standby?.holder !== host.name) continue
-    const lostMs = claimedMs ?? standby.ageMs ?? Number.POSITIVE_INFINITY
-    play.model.allowLossSince(project, Date.now() - lostMs - LOSS_SLACK_MS, {
-      keepsConfirmed: standby.writes !== undefined,
-    })
-  }
+  return (detail === null ? [] : (detail.groups ?? [detail])).flatMap(({ standby }) => {
+    if (standby?.holder !== host.name) return []
+    const fromMs = Date.now() - (claimedMs ?? standby.ageMs ?? Number.POSITIVE_INFINITY) - LOSS_SLACK_MS
+    return () => play.model.allowLossSince(project, fromMs, { keepsConfirmed: standby.writes !== undefined })
+  })
 }
 
 /** Lets a prune on these hosts take what no anchor protects (data.md, "Docker's prune commands"). */

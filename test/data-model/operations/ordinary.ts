@@ -111,7 +111,7 @@ export const ORDINARY = {
 } satisfies Record<string, HostOperation>
 
 /** Judges all sequences, and then has all their services write at the same moment. */
-async function checkAndWrite(plays: readonly Play[]): Promise<void> {
+export async function checkAndWrite(plays: readonly Play[]): Promise<void> {
   await Promise.all(plays.map((play) => play.check([])))
   await Promise.all(plays.map((play) => play.check(play.projects)))
 }

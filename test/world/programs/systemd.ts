@@ -206,8 +206,9 @@ export class Systemd {
     if (verb === 'try-restart' && args.slice(1).every((each) => each.includes('@*'))) return 0
     if (verb === 'is-system-running') return this.#isStopping ? print('stopping', 1) : print('running')
     if (line === 'poweroff' || line === 'reboot') return this.#beginShutdown(line === 'reboot')
-    if (line === `kill --kill-who=main --signal=KILL ${unit?.name}`) {
-      unit?.process?.kill('SIGKILL')
+    const [, signal] = /^kill --kill-who=main --signal=(KILL|STOP) \S+$/.exec(line) ?? []
+    if (signal !== undefined && unit !== undefined) {
+      unit.process?.kill(`SIG${signal}` as NodeJS.Signals)
       return 0
     }
     if (unit !== undefined && line === `disable --now ${unit.name}`) {
