@@ -8,7 +8,7 @@ const TOPICS: Readonly<Record<string, RegExp>> = {
   'discovery/**': /mesh|\bnat\b|new-address|thirty|rented|healthy/,
   '{providers,agent/features}/certificates/**': /certificate|acme|http-01/,
   '{providers,agent/features}/floating-address/**': /floating-address|ports|--contender/,
-  '{providers,agent/features}/projects/**': /project|daily|split|trust|stack|import|data-model/,
+  '{providers,agent/features}/projects/**': /project|daily|split|trust|stack|import|data-model|tester/,
   '{providers,agent/features}/sources/**': /sources|files/,
   '{providers,agent/features}/traefik/**': /traefik|login|route|--contender/,
   'providers/{pools,host-files,projects/data}/**': /standby|confirm|mounts|copiers|kernel|data-model/,

@@ -22,7 +22,7 @@ t.test('each test of the repository is in the core or in one share', async (t) =
     'lab readme',
   ])
     t.ok(names.includes(name), name)
-  t.ok(shares.length <= 25, `with ${shares.length} shares, each test still has its turn soon`)
+  t.ok(shares.length <= 26, `with ${shares.length} shares, each test still has its turn soon`)
   const words = entries.flatMap(({ args }) => args)
   t.same(
     ROWS.filter(({ name }) => words.filter((word) => word === name).length !== 1),

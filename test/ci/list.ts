@@ -32,8 +32,12 @@ export const DEBIAN_TRIALS =
   'test/packages/{cluster,debian,files,install,kernel,reboot,setup,socket}.trial.ts'
 /** The long tests that need no real program, and no real time. */
 const SIMULATED = ['test/{sim,swim-sim}/**', 'test/world/{*.test.ts,scenes/**}', 'test/providers/projects/**']
-/** These play a scene anew for each injected bug, which takes longer than all scenes together. */
-const BUG_HUNTS = ['test/world/*.test.ts']
+/** Those of them that are too long for each run: the hunts for injected bugs, the tester's stored sequences, and the largest sets of scenes. */
+const SIMULATED_IN_SHARES = [
+  'test/world/*.test.ts',
+  'test/world/scenes/tester/sequences.test.ts',
+  'test/world/scenes/{standby,projects,operations}/all.test.ts',
+]
 /** The long tests with real parts that each run plays: they hold the fakes to the real programs, and guard consensus, data and stored formats. */
 const CONTRACTS = [
   'test/{nemesis,world/contracts,providers/floating-address,real/upgrade}/**',
@@ -78,7 +82,7 @@ export function allEntries(): readonly Entry[] {
     { name: 'lint', kind: 'lint', args: [], tier: 'npm test' },
     ...files('short', short, 'npm test'),
     ...simulated.flatMap((file) =>
-      files('simulated', [file], matches(file, BUG_HUNTS) ? null : 'simulation'),
+      files('simulated', [file], matches(file, SIMULATED_IN_SHARES) ? null : 'simulation'),
     ),
     ...files('long', long),
     ...globSync('test/**/*.trial.ts')
@@ -87,7 +91,7 @@ export function allEntries(): readonly Entry[] {
     ...rowEntries(),
     ...groups.map((entry): Entry => (entry.name === 'lab readme' ? { ...entry, tier: 'contracts' } : entry)),
     { name: 'data-model', kind: 'lab', args: ['data-model', '--', ...SEEDS], tier: null },
-    // The simulation plays all sequences. These also need the real systemd, and what only the real Compose reads.
+    // The simulated world plays all sequences. These also need the real systemd, and what only the real Compose reads.
     replay('shutdowns'),
     replay('by-host'),
   ]
