@@ -6,6 +6,7 @@ import { deletion } from './parts/deletion.ts'
 import { disk } from './parts/disk.ts'
 import { engine } from './parts/engine.ts'
 import { failover } from './parts/failover.ts'
+import { idleCpu } from './parts/idle-cpu.ts'
 import { idleMemory } from './parts/idle-memory.ts'
 import { memory } from './parts/memory.ts'
 import { outbox } from './parts/outbox.ts'
@@ -27,6 +28,7 @@ const PARTS = {
   watch,
   failover,
   'idle-memory': idleMemory,
+  'idle-cpu': idleCpu,
   memory,
   start,
   scale,

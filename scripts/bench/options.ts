@@ -29,7 +29,7 @@ export interface Options {
 /** One part of the suite, and one section of the page. */
 export interface Part {
   /** Programs that it runs. */
-  readonly needs: readonly ('etcd' | 'serf' | 'wrk' | 'h2load' | 'ssh' | 'haproxy' | 'strace')[]
+  readonly needs: readonly ('etcd' | 'consul' | 'serf' | 'wrk' | 'h2load' | 'ssh' | 'haproxy' | 'strace')[]
   /** Options that change its figures. The page states them. */
   readonly uses: readonly (keyof Options)[]
   /** Measures, and answers paragraphs and tables in Markdown. */
@@ -58,7 +58,7 @@ export function commandLine(parts: readonly string[]): Command {
   const command = new Command('npm run bench --')
   return command
     .description(
-      'Measures Constellation beside etcd, serf, ssh and HAProxy. Each part writes its section of the page as it ends.',
+      'Measures Constellation beside etcd, Consul, serf, ssh and HAProxy. Each part writes its section of the page as it ends.',
     )
     .addArgument(command.createArgument('[parts...]', 'default all').choices(parts))
     .option('--rounds <n>', 'turns of each side for one figure', count, 5)
@@ -70,7 +70,12 @@ export function commandLine(parts: readonly string[]): Command {
     .option('--keys <n>', 'memory: keys in the store', count, 100_000)
     .option('--writes <n>', 'memory, engine: writes in all', count, 1_000_000)
     .option('--nodes <n>', 'membership, size: agents', count, 30)
-    .option('--idle <seconds>', 'membership, size, disk, memory: how long idle nodes are watched', count, 30)
+    .option(
+      '--idle <seconds>',
+      'membership, size, disk, memory, idle-cpu: how long idle nodes are watched',
+      count,
+      30,
+    )
     .option('--deaths <n>', 'membership: how often one is killed and one leaves', count, 3)
     .option(
       '--kills <n>',

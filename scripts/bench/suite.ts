@@ -6,6 +6,7 @@ import { withSection } from './report/page.ts'
 
 const PACKAGES = {
   etcd: 'etcd-server',
+  consul: 'consul',
   serf: 'serf',
   wrk: 'wrk',
   h2load: 'nghttp2-client',
@@ -28,7 +29,10 @@ export function versionOf(program: string, advice: string): string {
 async function section(name: string, part: Part, options: Options, machine: Machine): Promise<string> {
   const versions = [
     `constellation ${versionOf(options.executable, 'check --executable')}`,
-    ...part.needs.map((need) => `${need} ${versionOf(need, `install Debian's package ${PACKAGES[need]}`)}`),
+    ...part.needs.map(
+      (need) =>
+        `${need} ${versionOf(need, `install ${need === 'consul' ? 'conda-forge' : 'Debian'}'s package ${PACKAGES[need]}`)}`,
+    ),
   ]
   const flags = part.uses.map((key) => ` --${key.replace(/[A-Z]/g, '-$&').toLowerCase()} ${options[key]}`)
   const accept = (work: OtherWork): string => {

@@ -38,6 +38,27 @@ export function ours(executable: string): Program {
   }
 }
 
+/** A server of Consul with its defaults, but for the factor by which it slows Raft. It takes the seat's port of DNS for its gossip. */
+export function consul(raftMultiplier: number): Program {
+  return {
+    ...ours(''),
+    name: `Consul, multiplier ${raftMultiplier}`,
+    command: ({ name, port, peerPort, dnsPort }, all, folder) => [
+      ...['consul', 'agent', '-server', '-node', name, '-data-dir', join(folder, name), '-bind', '127.0.0.1'],
+      ...['-http-port', `${port}`, '-server-port', `${peerPort}`, '-serf-lan-port', `${dnsPort}`],
+      ...['-dns-port', '-1', '-serf-wan-port', '-1', '-bootstrap-expect', `${all.length}`],
+      ...[
+        '-hcl',
+        `performance { raft_multiplier = ${raftMultiplier} }`,
+        '-hcl',
+        'disable_update_check = true',
+      ],
+      ...all.flatMap((other) => ['-retry-join', `127.0.0.1:${other.dnsPort}`, '-retry-interval', '1s']),
+    ],
+    readyPath: '/v1/catalog/nodes',
+  }
+}
+
 interface EtcdStatus {
   readonly header: { readonly member_id: string; readonly revision: string }
   readonly leader: string

@@ -29,6 +29,6 @@ export const STANDBY_GROUPS: readonly Group[] = [
     isTimed: true,
     scenes: [LARGE],
   },
-  { name: 'standby-idle', what: 'the processor time of 30 idle projects', scenes: [IDLE] },
+  { name: 'standby-idle', what: 'the processor time of 25 idle projects', scenes: [IDLE] },
   { name: 'standby-chaos', what: 'random faults for --minutes, with three databases', scenes: [CHAOS] },
 ]

@@ -12,7 +12,7 @@ import { deploy } from '../split/busybox.ts'
 import type { ShownStandby } from './application.ts'
 import { ON_THE_PAIR } from './gitea.ts'
 
-const PROJECTS = 30
+const PROJECTS = 25
 const DEPLOYS_AT_ONCE = 3
 const REST_MS = 45_000
 const ROUND_MS = 20_000
@@ -34,12 +34,12 @@ const LIST = `for file in $(grep -lxE 'constellation|.*MainThread|dockerd|contai
 done`
 
 export const IDLE: Scene<ProjectSite> = {
-  what: `the processor time of ${PROJECTS} idle projects with a standby`,
+  what: 'the processor time of idle projects with a standby',
   async play(site) {
     const [n1, ...pair] = site.lab.hosts
     await Promise.all(site.lab.hosts.map((host) => makeImages(host, 'busybox')))
     const empty = await percentOn(site, pair)
-    const names = Array.from({ length: PROJECTS }, (_, index) => `idle${index}`)
+    const names = Array.from({ length: site.scaled(PROJECTS) }, (_, index) => `idle${index}`)
     const rest = names.values()
     const deployRest = async (): Promise<void> => {
       for (const name of rest) await deploy(site, name, FILE, ON_THE_PAIR)
@@ -57,7 +57,7 @@ export const IDLE: Scene<ProjectSite> = {
     while (rounds.length < site.options.rounds) rounds.push(await percentOn(site, pair))
     await requireArmed()
     site.options.tell(
-      `${PROJECTS} projects: ${median(rounds).toFixed(1)} % of a core on both hosts together; no project: ${empty.toFixed(1)} %`,
+      `${names.length} projects: ${median(rounds).toFixed(1)} % of a core on both hosts together; no project: ${empty.toFixed(1)} %`,
     )
   },
 }
