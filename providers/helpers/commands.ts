@@ -11,6 +11,7 @@ import { HelperContainers } from './containers.ts'
 import { HelperError, type HelperErrorCode } from './errors.ts'
 import { hostProgramsProblem } from './host-programs.ts'
 import { OneOffHelpers, oneOffName } from './one-off.ts'
+import { OutputPipe } from './output-pipe.ts'
 import { COMMAND_LABEL, commandSpec, inputOf, type RootCommand, USAGE_LINE } from './root-command.ts'
 
 /** What tells the commands of one user of this class from those of the others. */
@@ -132,9 +133,14 @@ export class CommandHelpers {
   async #run(order: RootCommand, listeners: Listeners, signal: AbortSignal): Promise<number> {
     for (const { Type, Source } of order.mounts ?? [])
       if (Type === 'volume') await this.#demandVolume(Source, signal)
-    return this.#oneOffs.use(oneOffName(this.#kind.name), commandSpec(order), signal, (name) =>
-      this.#attend(name, order, listeners, signal),
-    )
+    await using pipe = order.hasBulkOutput ? await OutputPipe.create(this.socketsFolder) : null
+    const spec = commandSpec(pipe?.redirect(order) ?? order)
+    return await this.#oneOffs.use(oneOffName(this.#kind.name), spec, signal, (name) => {
+      const attend = (): Promise<number> => this.#attend(name, order, listeners, signal)
+      const take = (bytes: Buffer): Promise<unknown> =>
+        abortable(Promise.try(listeners.onOutput, bytes), signal)
+      return pipe?.copyDuring(attend, take) ?? attend()
+    })
   }
 
   async #attend(

@@ -23,6 +23,8 @@ export interface RootCommand {
   readonly hostname?: string
   /** The command is long and nobody waits for it, so it leaves the CPU to the applications. */
   readonly isBackground?: boolean
+  /** The command may print gigabytes, which nobody needs before its end. They arrive in large blocks, and past the engine if possible. */
+  readonly hasBulkOutput?: boolean
   /** Set it if the command runs the agent's own program. */
   readonly program?: HelperProgram
 }

@@ -26,7 +26,7 @@ const KNOWN: readonly (readonly [RegExp, ResticErrorCode, string])[] = [
   ],
   // Missing data get their own code, since they also occur while another host prunes the repository, and are worth another attempt.
   [
-    /<data\/\w+> does not exist|not found in (repository|(the )?index)|packs from index missing|Unknown blob/,
+    /<data\/\w+> does not exist|\/data\/\w\w\/\w+: no such file|not found in (repository|(the )?index)|packs from index missing|Unknown blob/,
     'RESTIC_INCOMPLETE',
     DAMAGED,
   ],

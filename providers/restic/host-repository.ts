@@ -4,6 +4,7 @@ import { byLine } from '../../runtime/by-line.ts'
 import { Garbage } from '../../runtime/garbage.ts'
 import { parseJson } from '../../runtime/json.ts'
 import { abortable } from '../../runtime/wait.ts'
+import { BLOCK_BYTES } from '../helpers/output-pipe.ts'
 import type { FileLook } from '../host-files/file-entry.ts'
 import { ResticError, type ResticErrorCode } from './errors.ts'
 import type { BackupHelpers } from './helpers.ts'
@@ -40,8 +41,6 @@ const SKIPPED = /^(Ignoring|could not load snapshots|unable to modify the tags)/
 /** Hint for a wrong password on S3. With the bucket in the host name, restic takes the prefix for the bucket, and blames the password. */
 const BUCKET_HINT =
   '. If the host name begins with the bucket, that is the cause instead: write s3:https://HOST/BUCKET/PREFIX'
-/** Output is passed on in blocks of this size. Docker delivers only 32 kB at a time, and each later stage pays for every piece. */
-const BLOCK_BYTES = 512 * 1024
 const LIST_BYTES_MAX = 16 * 1024 * 1024
 
 /** Translates the methods of `Repository` into commands of restic. */
@@ -170,7 +169,8 @@ export class HostRepository implements Repository {
     const held = { pieces: [] as Buffer[], bytes: 0 }
     const takeBlock = (): Buffer => {
       held.bytes = 0
-      return Buffer.concat(held.pieces.splice(0))
+      const all = held.pieces.splice(0)
+      return all.length === 1 ? (all[0] as Buffer) : Buffer.concat(all)
     }
     const onOutput = async (bytes: Buffer): Promise<void> => {
       garbage.add(bytes.length)
@@ -181,7 +181,9 @@ export class HostRepository implements Repository {
       pieces++
     }
     const args = ['dump', '--no-lock', ...argumentsFor(resticSnapshot), join(BACKUP_ROOT, path)]
-    const dumped = this.#work(ended, (run) => run({ args, onOutput, steps: () => pieces })).then(
+    const dumped = this.#work(ended, (run) =>
+      run({ args, onOutput, steps: () => pieces, hasBulkOutput: true, onlyReads: true }),
+    ).then(
       () => output.end(takeBlock()),
       (error) => output.destroy(error),
     )

@@ -26,6 +26,8 @@ interface Relay {
   /** The URL of the repository, in the form that restic takes. */
   readonly url: string
   readonly carriedBytes: () => number
+  /** The path of the repository on the store's host; null if it does not exist, or the store is too old to tell. */
+  readonly folder: string | null
 }
 
 const OPEN_MS = 25_000
@@ -93,12 +95,14 @@ export async function withRelay<T>(
     })
     const opening = connect().then((socket) => openSession(socket, auth, query, fail, onWaiting))
     opening.catch(fail)
-    const closeSession = await abortable(opening, ended).finally(() => ended.throwIfAborted())
+    const { folder, close: closeSession } = await abortable(opening, ended).finally(() =>
+      ended.throwIfAborted(),
+    )
     clearTimeout(late)
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const { port } = server.address() as AddressInfo
     const url = `rest:http://${auth}@127.0.0.1:${port}/`
-    return await work({ url, carriedBytes: () => carriedBytes }, ended).finally(closeSession)
+    return await work({ url, folder, carriedBytes: () => carriedBytes }, ended).finally(closeSession)
   } finally {
     clearTimeout(late)
     closed.abort()
@@ -107,14 +111,14 @@ export async function withRelay<T>(
   }
 }
 
-/** Returns a function that closes the session, and gives the store a moment to drop its locks. */
+/** Returns the repository's folder, and a function that closes the session and gives the store a moment to drop its locks. */
 async function openSession(
   socket: Socket,
   auth: string,
   query: URLSearchParams,
   fail: (error: unknown) => void,
   onWaiting: () => void,
-): Promise<() => Promise<unknown>> {
+): Promise<Pick<Relay, 'folder'> & { readonly close: () => Promise<unknown> }> {
   const session = request({ method: 'POST', path: `/session?${query}`, auth, createConnection: () => socket })
   session
     .on('error', fail)
@@ -132,11 +136,13 @@ async function openSession(
     clearInterval(heartbeat)
     fail(away('the connection was lost'))
   })
-  return () => {
+  const close = (): Promise<unknown> => {
     clearInterval(heartbeat)
     session.end()
     return within(systemClock, CLOSE_MS, over, () => {})
   }
+  const { 'content-location': folder } = response.headers
+  return { folder: folder === undefined ? null : decodeURIComponent(folder), close }
 }
 
 /** Any local user can connect, so a connection is passed on only if its first request has the password. */

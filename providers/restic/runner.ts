@@ -30,6 +30,8 @@ export interface ResticCall extends Omit<RootCommand, 'command' | 'env' | 'hasNe
   readonly skipsCache?: boolean
   /** A store throws `RESTIC_BARE` if the target is an empty folder on its system disk. */
   readonly refusesBare?: boolean
+  /** The command takes no lock and changes nothing, so restic may open a repository of this host as a folder. */
+  readonly onlyReads?: boolean
   /** restic waits while a promise that this returns is pending. */
   readonly onOutput?: (bytes: Buffer) => void | Promise<void>
   readonly onComplaint?: (line: string) => void
@@ -44,6 +46,7 @@ export type RunRestic = (call: ResticCall) => Promise<number>
 type DialStore = (node: string, signal: AbortSignal, onWaiting: () => void) => Promise<Socket>
 
 const CACHE = '/tmp/cache'
+const OWN_REPOSITORY = '/repository'
 const FRESH_CACHE = `${CACHE}/fresh-`
 const LOCK_WAIT_MS = 10_000
 const EXIT_KILLED = 137
@@ -109,7 +112,16 @@ export class ResticRunner {
       return this.#execute(sftpLogin(target, access), password, call, signal)
     }
     const stored = { name, path: target.path, refusesBare: call.refusesBare }
-    return withRelay(this.dialerOf(target.node), stored, signal, ({ url, carriedBytes }, ended) => {
+    return withRelay(this.dialerOf(target.node), stored, signal, ({ url, carriedBytes, folder }, ended) => {
+      if (call.onlyReads && folder !== null && (target.node ?? this.node) === this.node) {
+        const mounts = [...(call.mounts ?? []), mountOf({ path: folder }, OWN_REPOSITORY, true)]
+        return this.#execute(
+          { env: { RESTIC_REPOSITORY: OWN_REPOSITORY } },
+          password,
+          { ...call, mounts },
+          ended,
+        )
+      }
       // The relayed bytes count as progress, because on a slow line the sockets' buffers drain long after restic's last write.
       const steps = (): number => carriedBytes() + (call.steps?.() ?? 0)
       return this.#execute({ env: { RESTIC_REPOSITORY: url } }, password, { ...call, steps }, ended)

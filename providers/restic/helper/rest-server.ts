@@ -56,6 +56,8 @@ async function holdSession(
   if (pathname !== '/session') return void response.writeHead(403).end()
   const session = await StoreSession.open(dataDir, searchParams.get('path'), searchParams.get('name') ?? '')
   if (searchParams.has('refusesBare')) await session.refuseBareFolder()
+  const folder = await session.existingFolder()
+  if (folder !== null) response.setHeader('content-location', encodeURIComponent(folder))
   sessions.set(request.headers.authorization, { session, failures: response })
   response.flushHeaders()
   await finished(request.resume()).catch(() => {})

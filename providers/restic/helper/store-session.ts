@@ -66,6 +66,12 @@ export class StoreSession {
       throw new ResticError('RESTIC_BARE', `"${hostPathOf(parent)}" is an empty folder on the system disk`)
   }
 
+  /** Returns the host's path of the repository; null if that has not been created, or cannot be looked at. */
+  async existingFolder(): Promise<string | null> {
+    const config = await statIfThere(this.pathOf('config', '')).catch(() => null)
+    return config === null ? null : hostPathOf(this.#folder)
+  }
+
   /** Returns the path of a file of the repository. @param id empty for the type `config` */
   pathOf(type: string, id: string): string {
     return join(this.#folder, type, type === 'data' ? id.slice(0, 2) : '', id)

@@ -13,7 +13,7 @@ import { LONG_MS, PEER, ProjectBackups } from './backups.ts'
 import { Nas, S3, S3_VARIABLES } from './nas.ts'
 
 const RATIO_MAX = 1.3
-/** The time of a large file is only reported: its bytes pass through the engine, the agent and the client, which `restic dump` spares. */
+/** The time of a large file is only reported: its bytes pass through the agent and the client, which `restic dump` spares. */
 const SINGLE_FILES = [
   { what: 'a file of 20 kB', path: '10/ab', ratioMax: 2 },
   { what: 'the large file', path: 'big', ratioMax: Number.POSITIVE_INFINITY },

@@ -18,6 +18,7 @@ t.test('a complaint is explained by its cause', async (t) => {
     ['decrypting blob 1a2b3c failed: ciphertext verification failed', 'DAMAGED', /next backup repairs/],
     ['ignoring error for /backup/a: nonce is invalid', 'DAMAGED', /next backup repairs/],
     ['Load(<data/1a2b3c>, 0, 0): <data/1a2b3c> does not exist', 'INCOMPLETE', /next backup repairs/],
+    ['open /repository/data/1a/1a2b3c: no such file or directory', 'INCOMPLETE', /next backup repairs/],
     ['Unknown blob 1a2b3c', 'INCOMPLETE', /next backup repairs/],
     ['Fatal: config cannot be loaded: unsupported repository version', 'UNSUPPORTED', /too old/],
   ] as const

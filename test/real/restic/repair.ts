@@ -1,4 +1,4 @@
-/* What a host does about damaged packs on SFTP and S3. `TEST_RESTIC` names another restic to try. */
+/* What a host does about damaged packs on its disk, SFTP and S3. `TEST_RESTIC` names another restic to try. */
 
 import { hash } from 'node:crypto'
 import { userInfo } from 'node:os'
@@ -36,6 +36,17 @@ async function isRepaired(t: Test, access: RepositoryAccess, spoil: () => Promis
   t.ok(addedBytes > 100_000, 'the file is uploaded again')
   t.equal(hash('sha256', await read(id)), sum, safety('the next backup is whole'))
 }
+
+await t.test('a missing pack of a repository on this host is named as damage', SLOW, async (t) => {
+  await site.sh('mkdir disk')
+  const repository = restic.open(accessTo(join(site.folder, 'disk')))
+  await repository.create(signal)
+  const { id } = await repository.save(orderOf([site.part('source')]), signal)
+  const read = () => buffer(repository.read(id, 'folders/data/file', signal))
+  t.equal(hash('sha256', await read()), sum)
+  await site.sh('rm "$1"', await largestIn('disk'))
+  await t.rejects(read(), { code: 'RESTIC_INCOMPLETE' })
+})
 
 await t.test('a damaged pack over SFTP', SLOW, async (t) => {
   const sshd = await serveGitOverSsh(site.folder, join(site.folder, 'keys'))

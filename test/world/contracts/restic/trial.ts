@@ -51,11 +51,13 @@ function writeSample(root: string): void {
 
 /** Runs the command of a container as a plain process. What the container would have mounted lies below the folder. */
 function helpersIn(folder: string): BackupHelpers {
-  const run: BackupHelpers['run'] = async ({ command, env }, { onOutput, onComplaint }, ended) => {
+  const run: BackupHelpers['run'] = async ({ command, env, mounts }, { onOutput, onComplaint }, ended) => {
     const [program = '', ...args] = command.map((word) =>
       word.replace(/(?<=^|=|!)\/(backup|tmp)\b/, `${folder}$&`),
     )
-    const child = spawn(program, args, { env: { PATH: process.env.PATH, ...env }, signal: ended })
+    const mounted = mounts?.find(({ Target }) => Target === env?.RESTIC_REPOSITORY)
+    const all = { PATH: process.env.PATH, ...env, ...(mounted && { RESTIC_REPOSITORY: mounted.Source }) }
+    const child = spawn(program, args, { env: all, signal: ended })
     child.stderr.on('data', byLine(onComplaint))
     const [output, [code]] = await Promise.all([buffer(child.stdout), once(child, 'close')])
     await onOutput(args.includes('--json') ? Buffer.from(String(output).replaceAll(folder, '')) : output)
