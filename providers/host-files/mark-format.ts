@@ -6,6 +6,8 @@ import { isObject, parseJson } from '../../runtime/json.ts'
 export const MARKS_FOLDER = '.marks'
 /** Prefix of the file that keeps the previous content of a mark. */
 export const FORMER_PREFIX = 'former.'
+/** A larger file is no mark. */
+export const MARK_BYTES_MAX = 1024 * 1024
 
 /** The fields of a mark, as parsed from its file. */
 export type StoredMark = Readonly<Record<string, unknown>>

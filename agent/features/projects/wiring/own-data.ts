@@ -93,7 +93,7 @@ export function setUpOwnData(
     start: () =>
       new (helpersModule().MoveHelpers)({ node, runtimeDir: runtimeDir('moves') }, { engine, log, store }),
   })
-  const { get: names } = startOnDemand(host, store, {
+  const { get: names, peek: loadedNames } = startOnDemand(host, store, {
     name: 'the helper for the names of data',
     isNeeded: () => false,
     start: () => new (namesModule().NameHelper)({ node, runtimeDir: runtimeDir('names') }, { engine, log }),
@@ -120,7 +120,7 @@ export function setUpOwnData(
     storage,
     restores,
     records: store,
-    marks: new DataMarks(storage, dataDir),
+    marks: new DataMarks(storage, dataDir, loadedNames),
   }
   const { get: pools, peek } = startOnDemand(host, store, {
     name: 'the standby copies',

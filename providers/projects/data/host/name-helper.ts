@@ -7,18 +7,26 @@ import { HELPER_PATHS, mountOf } from '../../../helpers/mounts.ts'
 import type { EditRequest, EditResult, FolderQuestion, FolderState } from '../../../host-files/file-edits.ts'
 import type { BackupHelperTasks } from '../../../restic/helper/tasks.ts'
 import { BackupHelpers } from '../../../restic/helpers.ts'
+import { ReadyHelper } from './ready-helper.ts'
 
 type NameTask =
-  | Extract<keyof BackupHelperTasks, `${string}Names` | `${string}Trash`>
+  | Extract<keyof BackupHelperTasks, `${string}Names` | `${string}Trash` | `${string}MarkFile${string}`>
   | 'discardSwap'
   | 'listStored'
   | 'findImmovablePaths'
   | 'findServedDatabases'
 
-/** Lists, edits, renames, links and mounts files of the host as root, each time in a one-off container. `host-files/helper/names.ts` has the tasks. */
+/** The tasks for which a move waits. The others may take long or must mount, so each of them always gets a container of its own. */
+const QUICK_TASKS: ReadonlySet<NameTask> = new Set([
+  ...(['identifyNames', 'planNames', 'changeNames', 'linkNames', 'unlinkNames'] as const),
+  ...(['readMarkFiles', 'replaceMarkFile', 'deleteMarkFiles'] as const),
+])
+
+/** Lists, edits, renames, links and mounts files of the host as root, in helper containers. `host-files/helper` has the tasks. */
 export class NameHelper {
   readonly #helpers: BackupHelpers
   readonly #engine: CommandHelpersCollaborators['engine']
+  #ready: ReadyHelper | null = null
 
   constructor(options: CommandHelpersOptions, collaborators: CommandHelpersCollaborators) {
     this.#helpers = new BackupHelpers(
@@ -34,12 +42,25 @@ export class NameHelper {
     return (await hostProgramsProblem(this.#engine, signal)) === null
   }
 
-  /** Runs a file task as root in a one-off helper container, and returns its result. @throws ResticError, DockerError */
+  /** Whether a container waits for tasks, which then take only milliseconds. */
+  get isReady(): boolean {
+    return this.#ready?.isReady ?? false
+  }
+
+  /** Starts or removes the container that waits for tasks. If it ends by itself, each task gets its own container again. */
+  keepReady(isWanted: boolean): void {
+    if (!isWanted) this.#ready?.close()
+    this.#ready = isWanted ? (this.#ready ?? new ReadyHelper(this.#helpers)) : null
+  }
+
+  /** Runs a file task as root in a helper container, and returns its result. @throws ResticError, DockerError */
   run<Task extends NameTask>(
     task: Task,
     args: Parameters<BackupHelperTasks[Task]>,
     signal: AbortSignal,
   ): Promise<Awaited<ReturnType<BackupHelperTasks[Task]>>> {
+    if (this.#ready?.isReady && QUICK_TASKS.has(task))
+      return this.#ready.run(task, args, signal) as Promise<Awaited<ReturnType<BackupHelperTasks[Task]>>>
     const command = this.#helpers.commandFor(task, ...args)
     // Tasks that mount need shared propagation, so that the container's mounts appear on the host. Others omit it, to work on hosts without it.
     const shared = {

@@ -71,6 +71,7 @@ export class Mover {
   /** The projects whose volume names and paths this host may have made unusable, to keep plain Compose from starting them empty. */
   readonly #blocking = new Set<string>()
   readonly #loop: Loop
+  #isMoving = false
 
   constructor(host: DataHost, collaborators: MoverCollaborators, times = TIMES) {
     this.#host = host
@@ -116,7 +117,16 @@ export class Mover {
       })
       this.#tasks.set(name, { purpose, abort, ended })
     }
+    this.#keepHelperReady(
+      projects.values().some(({ move }) => [move?.from, move?.to].includes(this.#host.node)),
+    )
     return Infinity
+  }
+
+  /** A move reads and writes many marker files and names while the project is down, and a container for each would take seconds in all. */
+  #keepHelperReady(isMoving: boolean): void {
+    if (isMoving !== this.#isMoving) this.#host.names?.().keepReady(isMoving)
+    this.#isMoving = isMoving
   }
 
   /** Returns a token that changes whenever this host has a new move step or cleanup to do for a project; "" if the project's data have never moved. */

@@ -30,7 +30,7 @@ const HELPERS: Readonly<Record<string, Program>> = {
   async [BACKUPS_ARGUMENT](args, { handlers }) {
     const code = await runTask(args)
     if (code === 0 && args[0] === 'serveStore') await once(handlers, 'SIGINT')
-    return code
+    return code === 0 && args[0] === 'serveTasks' ? await forever() : code
   },
 }
 

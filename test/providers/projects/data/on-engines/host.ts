@@ -28,6 +28,7 @@ export class TestHost<Engine extends TestEngine = TestEngine> implements DataHos
   readonly data: LocalData
   readonly trash: HostTrash
   moveHelpers: DataHost['moveHelpers']
+  names: DataHost['names']
 
   constructor(node: string, engine: Engine) {
     this.node = node
@@ -38,7 +39,7 @@ export class TestHost<Engine extends TestEngine = TestEngine> implements DataHos
       (path, signal) => folder.prepareFor(path, signal),
     )
     const folder: DataFolder = new DataFolder({ path: this.dataDir, defaultPath: '/nowhere' }, this)
-    this.marks = new DataMarks(this.storage, this.dataDir)
+    this.marks = new DataMarks(this.storage, this.dataDir, () => this.names?.() ?? null)
     this.trash = trashOf(node, this.engine)
     this.data = new LocalData(this)
   }
