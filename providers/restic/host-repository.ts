@@ -163,8 +163,9 @@ export class HostRepository implements Repository {
     const left = new AbortController()
     const ended = AbortSignal.any([signal, left.signal])
     const output = new PassThrough()
-    // Each piece that the reader takes is progress, so a slow reader is not the target's fault.
+    // Waiting for the reader counts as progress, so a slow or paused reader is not the target's fault.
     let pieces = 0
+    const steps = (): number => (output.writableLength > 0 ? ++pieces : pieces)
     const garbage = new Garbage()
     const held = { pieces: [] as Buffer[], bytes: 0 }
     const takeBlock = (): Buffer => {
@@ -182,7 +183,7 @@ export class HostRepository implements Repository {
     }
     const args = ['dump', '--no-lock', ...argumentsFor(resticSnapshot), join(BACKUP_ROOT, path)]
     const dumped = this.#work(ended, (run) =>
-      run({ args, onOutput, steps: () => pieces, hasBulkOutput: true, onlyReads: true }),
+      run({ args, onOutput, steps, hasBulkOutput: true, onlyReads: true }),
     ).then(
       () => output.end(takeBlock()),
       (error) => output.destroy(error),

@@ -4,6 +4,7 @@ import { hash } from 'node:crypto'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import type { RepositoryAccess } from '../../../providers/restic/repository.ts'
 import { safety } from '../../safety.ts'
@@ -13,6 +14,8 @@ import { signal } from '../pools/site.ts'
 import { accessTo, orderOf, ResticSite } from './site.ts'
 
 const SLOW = { timeout: 240_000 }
+/** The watchdog gives a silent target 22 s. */
+const PAUSE_MS = 30_000
 
 t.setTimeout(900_000)
 const site = new ResticSite()
@@ -36,6 +39,17 @@ async function isRepaired(t: Test, access: RepositoryAccess, spoil: () => Promis
   t.ok(addedBytes > 100_000, 'the file is uploaded again')
   t.equal(hash('sha256', await read(id)), sum, safety('the next backup is whole'))
 }
+
+await t.test('a reader that pauses for longer than a target may is waited for', SLOW, async (t) => {
+  await site.sh('mkdir paused')
+  const repository = restic.open(accessTo(join(site.folder, 'paused')))
+  await repository.create(signal)
+  const { id } = await repository.save(orderOf([site.part('source')]), signal)
+  const blocks: Buffer[] = []
+  for await (const block of repository.read(id, 'folders/data/file', signal))
+    if (blocks.push(block) === 1) await sleep(PAUSE_MS)
+  t.equal(hash('sha256', Buffer.concat(blocks)), sum)
+})
 
 await t.test('a missing pack of a repository on this host is named as damage', SLOW, async (t) => {
   await site.sh('mkdir disk')
