@@ -34,8 +34,8 @@ export async function noteDamage(
     .get(name)
     ?.targets.find((each) => each.address === address || address.endsWith(`:${each.address}`))
   if (target === undefined) return
-  // Only damaged data invalidate a backup's passed verification. Data that are missing may merely have been pruned while they were read.
-  const isDisproved = error.code === 'RESTIC_DAMAGED' && target.verifyEveryMs !== null
+  // Missing data may merely have been pruned while they were read. They count nevertheless, since only a new verification can tell.
+  const isDisproved = target.verifyEveryMs !== null
   const failure = { isOk: false, text: error.message, node, startedMs: wall(), endedMs: wall() }
   await store.queues
     .at(backupQueueOf(name))

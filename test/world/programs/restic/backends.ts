@@ -91,7 +91,10 @@ function folderBackend(root: string): Backend {
       }
       return files
     },
-    load: (type, name) => fs.readFile(pathOf(type, name)).catch(failed),
+    load: (type, name) =>
+      fs.readFile(pathOf(type, name)).catch((error) => {
+        throw new Failure(`open ${pathOf(type, name)}: ${reasonOf(error)}`)
+      }),
     async save(type, name, content) {
       await fs.mkdir(dirname(pathOf(type, name)), { recursive: true }).catch(failed)
       await fs.writeFile(pathOf(type, name), content, { flush: true }).catch(failed)

@@ -45,6 +45,20 @@ t.test('damage that a reader meets ends the state "verified", and the next backu
   })
 })
 
+t.test('a missing pack that a reader meets ends the state "verified" too', async (t) => {
+  await withLedger(1, async (ledger, [n1]) => {
+    await ledger.open(n1)
+    await ledger.note('saved', 100_000)
+    plugDisk(n1)
+    t.match(await ledger.protect(DISK, ''), 'Done: verification')
+    const [{ id }] = await ledger.backups()
+    await n1.host.must(['rm', '-rf', '--', new StoredBackups(n1.host, DISK).files('data')[0]])
+    t.match(await n1.run(`projects cp ledger db:/volume/ballast /root/ballast --backup ${id}`), DAMAGED)
+    t.equal(await standingOf(ledger), 'not-verified', safety('the loss is known'))
+    await ledger.reported(/the verification of a backup of the project "ledger" has failed/)
+  })
+})
+
 t.test('a wrong password and a lost repository are found without a backup', async (t) => {
   await withLedger(2, async (ledger, [n1, n2]) => {
     await ledger.open(n1)
