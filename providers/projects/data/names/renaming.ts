@@ -83,6 +83,8 @@ async function finish(host: DataHost, project: string, mark: KeptMark, signal: A
   // The rename's marker file and Docker's new volumes must be on the disk before any data are renamed.
   await syncDisks(signal)
   if (changes.length > 0) await helperOf(host).run('changeNames', [changes, host.dataDir()], signal)
+  // The helper container of a move that has just switched still mounts the volumes that are deleted next.
+  await host.moveHelpers?.peek()?.untilGone(project)
   for (const { key, name, staged } of swaps) {
     if (staged !== undefined || 'path' in name) continue
     // If a container keeps an emptied volume from being deleted, no unmountable placeholder is needed: the volume has lost its folder, so each mount fails.

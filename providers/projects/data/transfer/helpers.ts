@@ -110,6 +110,12 @@ export class MoveHelpers {
     await (helper?.ended ?? this.#commands.prepare().catch(() => {}))
   }
 
+  /** Waits until a project's helper container is gone, if it has been told to stop. Never rejects. */
+  async untilGone(project: string): Promise<void> {
+    const helper = this.#helpers.get(project)
+    if (helper?.container.isStopped) await helper.ended
+  }
+
   stop(): Promise<void> {
     this.#unsubscribe()
     return this.#commands.stop()
