@@ -15,6 +15,8 @@ import { buildImage, holderOf, otherHost, standbyFlags } from './projects.ts'
 
 /** If no renaming begins within this time, the crash comes anyway. */
 const RENAMING_MS_MAX = 45_000
+/** With a helper that is ready, a renaming takes only a few milliseconds. */
+const LOOK_MS = 2
 
 export const CRASHES = {
   /**
@@ -25,7 +27,7 @@ export const CRASHES = {
     weight: 5,
     draw: (dice) => [
       dice.pick(['kill', 'cut']),
-      dice.pick(['0', '200', '500', '1000']),
+      dice.pick(['0', '20', '200', '1000']),
       dice.pick(['move', 'restore', 'convert']),
     ],
     async run(cluster, plays, host, how, delayMs, what) {
@@ -85,7 +87,7 @@ async function changeOf(play: Play, project: Project, host: Host, what: string):
 
 async function untilRenaming(host: Host): Promise<void> {
   const endMs = Date.now() + RENAMING_MS_MAX
-  while (unfinishedRenamings(host).length === 0 && Date.now() < endMs) await sleep(20)
+  while (unfinishedRenamings(host).length === 0 && Date.now() < endMs) await sleep(LOOK_MS)
 }
 
 /** Returns the marks of the renamings that have begun and not ended. They only time the crash, and no rule looks at them. */

@@ -11,7 +11,8 @@ const RESTORE_STEPS = [
   /planSwap/,
   /^start restic .* restore .*volumes/,
   STEPS.stopping,
-  /changeNames|completeSwap/,
+  // The renaming has written its mark, and creates a volume for the replaced data.
+  /^create volume/,
   STEPS.starting,
 ]
 const VERIFICATION_STEPS = [

@@ -60,6 +60,9 @@ export class Ledger extends Project {
     this.#servers = servers
     for (const server of servers) {
       const docker = dockerOf(server.host)
+      docker.before(/^POST \/volumes\/create/, () => {
+        for (const hear of [...this.#listeners]) hear('create volume', server)
+      })
       docker.onEvent(({ Type, Action, Actor: { ID, Attributes } }) => {
         if (Type !== 'container' || !['start', 'kill'].includes(Action)) return
         if (!this.#mayRunTwice && this.running().filter((each) => each.includes(' db ')).length > 1)
@@ -173,7 +176,8 @@ export class Ledger extends Project {
 
   /**
    * Resolves within 100 ms after the next start or kill of a container that matches, with its server. Such a step reads
-   * `kill ledger-db-1`, or for a helper `start restic … backup …`. @throws Error if `command` ends first
+   * `kill ledger-db-1`, or for a helper `start restic … backup …`. The step `create volume` resolves at once.
+   * @throws Error if `command` ends first
    */
   async reaches(step: RegExp, command: Promise<Finished>): Promise<Server> {
     const reached = Promise.withResolvers<Server>()
@@ -182,7 +186,7 @@ export class Ledger extends Project {
     const first = await Promise.race([reached.promise, command])
     this.#listeners.delete(hear)
     if ('code' in first) throw new Error(`the command has ended before ${step}:\n${first.out}${first.err}`)
-    await sleep(100 * Math.random())
+    if (!step.test('create volume')) await sleep(100 * Math.random())
     return first
   }
 
