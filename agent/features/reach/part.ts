@@ -84,20 +84,24 @@ function setUpDirectRoutes(host: Host): DirectRoutes | null {
   const { node, views, catalog, readiness, clock, log } = host
   if (views.containers === undefined) return null
   const { engine, source } = views.containers
+  const { dataDir } = host.config()
   let addresses: Promise<SecondAddresses> | undefined
   const load = async (): Promise<SecondAddresses> =>
     new (await import('../../../providers/reach/direct/second-addresses.ts')).SecondAddresses(
-      { node, dataDir: host.config().dataDir },
+      { node, dataDir },
       engine,
     )
-  const direct = new (directRoutesModule().DirectRoutes)({
-    source,
-    local: catalog.local,
-    addresses: () => (addresses ??= load()),
-    isStopping: () => readiness.isStopping,
-    clock,
-    log,
-  })
+  const direct = new (directRoutesModule().DirectRoutes)(
+    { dataDir },
+    {
+      source,
+      local: catalog.local,
+      addresses: () => (addresses ??= load()),
+      isStopping: () => readiness.isStopping,
+      clock,
+      log,
+    },
+  )
   views.directRoutes = direct
   host.run('direct routes', direct, { startsEarly: true })
   return direct

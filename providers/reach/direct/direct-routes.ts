@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { join } from 'node:path'
 import type { Logger } from 'pino'
 import type { LocalCatalog, ServiceInstance, Tunnel } from '../../../discovery/catalog/types.ts'
 import { formatHostPort, type HostPort, isLoopback } from '../../../discovery/host-port.ts'
@@ -15,6 +16,7 @@ import { CALLED_LABEL } from '../../traefik/targets/own-objects.ts'
 import type { DirectPlaces } from '../../traefik/view/direct.ts'
 import { ReachError } from '../errors.ts'
 import { gateProject, reachWishes } from '../wishes.ts'
+import { FoundAddresses } from './found-addresses.ts'
 import { isConnectedTo } from './open-connections.ts'
 import type { SecondAddresses } from './second-addresses.ts'
 
@@ -53,18 +55,21 @@ export class DirectRoutes {
   readonly #tunnels = new Map<string, string>()
   /** Many containers start together at a boot, and should not compete with as many helper containers. */
   readonly #helpers = new SerialQueue()
+  readonly #found: FoundAddresses
+  #saved: Promise<void> = Promise.resolve()
   #inputs: readonly unknown[] = []
   #current: DirectPlaces | null = null
 
-  constructor(collaborators: DirectRoutesCollaborators) {
+  constructor({ dataDir }: { readonly dataDir: string }, collaborators: DirectRoutesCollaborators) {
     this.#with = collaborators
+    this.#found = new FoundAddresses(join(dataDir, 'direct-routes.json'))
   }
 
   async start(): Promise<void> {}
 
   async stop(): Promise<void> {
     for (const { ended } of this.#routes.values()) ended.abort()
-    await this.#helpers.idle
+    await Promise.all([this.#helpers.idle, this.#saved])
   }
 
   /** Returns the addresses that are known to work; null if there are none. It is cheap while nothing changes. */
@@ -108,8 +113,7 @@ export class DirectRoutes {
         const known = this.#routes.get(key)
         present.add(key)
         if (known !== undefined) known.tunnel = tunnel
-        else if (status === 'passing')
-          this.#routes.set(key, this.#begin(service.id, tunnel, container, inside))
+        else if (status === 'passing') this.#begin(key, { instance: service.id, tunnel }, container, inside)
       }
     }
     for (const [key, { ended }] of this.#routes) {
@@ -120,23 +124,36 @@ export class DirectRoutes {
     this.#publish()
   }
 
-  #begin(instance: string, tunnel: Tunnel, container: Container, inside: HostPort): Route {
-    const route: Route = { instance, tunnel, place: null, ended: new AbortController() }
+  /** A route that an earlier run of the agent has found is in use at once, and ends if the search fails now. */
+  #begin(key: string, of: Pick<Route, 'instance' | 'tunnel'>, container: Container, inside: HostPort): void {
+    const inherited = this.#found.take(key)
+    const place = inherited === null ? null : { host: inherited, port: inside.port }
+    const route: Route = { ...of, place, ended: new AbortController() }
     const { signal } = route.ended
+    this.#routes.set(key, route)
     this.#find(inside, signal).then(
-      (found) => {
-        route.place = found
-        this.#publish()
-      },
+      (found) => this.#settle(route, found),
       (error: unknown) => {
         if (signal.aborted) return
+        this.#settle(route, null)
         this.#with.log.info(
-          { container: container.name, port: tunnel.containerPort },
+          { container: container.name, port: of.tunnel.containerPort },
           `Traefik reaches this container only through the agent: ${messageOf(error)}`,
         )
       },
     )
-    return route
+  }
+
+  #settle(route: Route, place: HostPort | null): void {
+    if (route.place?.host === place?.host) return
+    route.place = place
+    this.#publish()
+    const found = [...this.#routes].flatMap(([key, each]) =>
+      each.place ? [[key, each.place.host] as const] : [],
+    )
+    this.#saved = this.#found
+      .save(found)
+      .catch((error: unknown) => this.#with.log.debug({ err: error }, 'the direct routes could not be saved'))
   }
 
   /** Returns a port at the second address of its container, once it answers there. An earlier run of the agent may have added that address. */

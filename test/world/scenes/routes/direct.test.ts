@@ -64,6 +64,27 @@ t.test('a site and its login outlast the agent of one server', async (t) => {
   })
 })
 
+t.test('an agent that has just started does not lead Traefik back to the tunnel', async (t) => {
+  await withSite(1, async (site) => {
+    const { server } = site
+    await site.deploy({ services: { web: app('one') } }, '--domain shop.test=web:80')
+    await untilDirect(server)
+    for (const signal of ['SIGKILL', 'SIGTERM', 'SIGKILL'] as const) {
+      if (signal === 'SIGKILL') server.agent.process.kill(signal)
+      else await server.host.run(['systemctl', 'stop', 'constellation'])
+      const started = signal === 'SIGTERM' && server.host.run(['systemctl', 'start', 'constellation'])
+      // Traefik asks at any moment, and keeps what it gets for seconds.
+      let first = ''
+      for (let asked = 0; asked < 10_000 && !first.includes('shop.test'); asked++)
+        first = await sleep(5).then(() => documentOf(server).catch(() => ''))
+      t.match(first, /shop\.test/)
+      t.notMatch(first, /:851[34]/, `the first document after ${signal} has no tunnel`)
+      await started
+      await sleep(10_000)
+    }
+  })
+})
+
 t.test('a container that inherits an address gets none of its visitors', async (t) => {
   await withSite(1, async (site) => {
     const { server } = site
