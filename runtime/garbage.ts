@@ -5,29 +5,26 @@ const BYTES_PER_COLLECTION = 16 * 1024 * 1024
 /** When reads from TLS and from TCP alternate, each pair uses up a buffer of 64 KiB, however short they are. */
 const READ_BYTES_MIN = 32 * 1024
 
-/**
- * Frees the buffers that carried bytes have left behind. Node allocates one outside the heap for each read, so they never fill the
- * young generation. V8 would go through the whole heap after every 64 MB of them, which costs more than to carry the bytes.
- */
-export class Garbage {
-  #bytes = 0
-  #collect: NodeJS.GCFunction | undefined
+/** The count belongs to the process, because V8 also adds up the buffers of all streams and of all their stages. */
+let countedBytes = 0
+let collect: NodeJS.GCFunction | undefined
 
-  /** Counts the bytes of one read, and collects the young generation after every few megabytes. */
-  add(bytes: number): void {
-    this.#bytes += Math.max(bytes, READ_BYTES_MIN)
-    if (this.#bytes < BYTES_PER_COLLECTION) return
-    this.#bytes = 0
-    this.#collect ??= collector()
-    this.#collect({ type: 'minor' })
-  }
+/**
+ * Counts the bytes of one read or copy, and collects the young generation after every few megabytes. Node allocates such buffers outside
+ * the heap, so they never fill that generation. V8 would go through the whole heap after some 32 MB of them, which costs more than to carry the bytes.
+ */
+export function countGarbage(bytes: number): void {
+  countedBytes += Math.max(bytes, READ_BYTES_MIN)
+  if (countedBytes < BYTES_PER_COLLECTION) return
+  countedBytes = 0
+  collect ??= collector()
+  collect({ type: 'minor' })
 }
 
-/** Passes a stream on, and frees its buffers as `Garbage` does. */
+/** Passes a stream on, and counts its buffers with `countGarbage`. */
 export async function* collecting(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const garbage = new Garbage()
   for await (const chunk of stream) {
-    garbage.add(chunk.length)
+    countGarbage(chunk.length)
     yield chunk
   }
 }

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { Garbage } from '../../runtime/garbage.ts'
+import { countGarbage } from '../../runtime/garbage.ts'
 import { parseJson } from '../../runtime/json.ts'
 import { PACKET_BYTES_MAX, PACKET_BYTES_MIN } from './packet.ts'
 import { PacketQueue } from './packet-queue.ts'
@@ -26,7 +26,6 @@ interface ChannelListeners {
 export class Channel {
   readonly #with: ChannelListeners
   readonly #queue: PacketQueue
-  readonly #garbage = new Garbage()
   #socket: Socket | null = null
   #state: Buffer | null = null
   #sentState: Buffer | null = null
@@ -115,7 +114,7 @@ export class Channel {
     let parts: Buffer[] = []
     let bytes = 0
     return (chunk) => {
-      this.#garbage.add(chunk.length)
+      countGarbage(chunk.length)
       let rest = chunk
       if (bytes > 0 && bytes < HEAD_BYTES) [rest, parts, bytes] = [Buffer.concat([...parts, chunk]), [], 0]
       while (bytes + rest.length >= HEAD_BYTES) {
@@ -124,7 +123,7 @@ export class Channel {
         if (bytes + rest.length < length) break
         const last = rest.subarray(0, length - bytes)
         // The joined copy is garbage too. Uncounted, it makes V8 go through the whole heap of the agent.
-        if (bytes > 0) this.#garbage.add(length)
+        if (bytes > 0) countGarbage(length)
         this.#receive(bytes === 0 ? last : Buffer.concat([...parts, last]))
         rest = rest.subarray(last.length)
         parts = []

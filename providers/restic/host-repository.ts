@@ -1,7 +1,7 @@
 import { join, relative } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { byLine } from '../../runtime/by-line.ts'
-import { Garbage } from '../../runtime/garbage.ts'
+import { countGarbage } from '../../runtime/garbage.ts'
 import { parseJson } from '../../runtime/json.ts'
 import { abortable } from '../../runtime/wait.ts'
 import { BLOCK_BYTES } from '../helpers/output-pipe.ts'
@@ -166,7 +166,6 @@ export class HostRepository implements Repository {
     // Waiting for the reader counts as progress, so a slow or paused reader is not the target's fault.
     let pieces = 0
     const steps = (): number => (output.writableLength > 0 ? ++pieces : pieces)
-    const garbage = new Garbage()
     const held = { pieces: [] as Buffer[], bytes: 0 }
     const takeBlock = (): Buffer => {
       held.bytes = 0
@@ -174,7 +173,7 @@ export class HostRepository implements Repository {
       return all.length === 1 ? (all[0] as Buffer) : Buffer.concat(all)
     }
     const onOutput = async (bytes: Buffer): Promise<void> => {
-      garbage.add(bytes.length)
+      countGarbage(bytes.length)
       held.pieces.push(bytes)
       held.bytes += bytes.length
       if (held.bytes >= BLOCK_BYTES)

@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers'
 import { byLine } from '../../runtime/by-line.ts'
 import { systemClock } from '../../runtime/clock.ts'
 import { messageOf } from '../../runtime/errors.ts'
-import { Garbage } from '../../runtime/garbage.ts'
+import { countGarbage } from '../../runtime/garbage.ts'
 import { abortable, within } from '../../runtime/wait.ts'
 import { decodeError, ResticError } from './errors.ts'
 
@@ -34,7 +34,6 @@ const OPEN_MS = 25_000
 const HEARTBEAT_MS = 5000
 const CLOSE_MS = 1000
 const CONNECTIONS_MAX = 64
-const garbage = new Garbage()
 
 /** Copies bytes both ways until either socket closes. */
 export function splice(one: Socket, other: Socket): void {
@@ -44,7 +43,7 @@ export function splice(one: Socket, other: Socket): void {
       .on('error', () => {})
       .once('close', close)
       .setNoDelay()
-    from.on('data', (bytes) => garbage.add(bytes.length)).pipe(to)
+    from.on('data', (bytes) => countGarbage(bytes.length)).pipe(to)
     if (from.destroyed) close()
   }
   carry(one, other)

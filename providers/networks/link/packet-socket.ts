@@ -1,5 +1,5 @@
 import { Socket, type SocketConstructorOpts } from 'node:net'
-import { Garbage } from '../../../runtime/garbage.ts'
+import { countGarbage } from '../../../runtime/garbage.ts'
 import { AT, PACKET_BYTES_MAX } from '../packet.ts'
 
 /* From the headers of Linux. They are the same on x64 and arm64, which are both little-endian. */
@@ -48,9 +48,8 @@ export function openPacketSocket(
   checked('bind', libc.bind(fd, address, address.length))
 
   const received = Buffer.alloc(PACKET_BYTES_MAX)
-  const garbage = new Garbage()
   const callback = (bytes: number): boolean => {
-    garbage.add(bytes)
+    countGarbage(bytes)
     onPacket(Buffer.from(received.subarray(0, AT.virtio + bytes)))
     return true
   }

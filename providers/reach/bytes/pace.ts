@@ -1,4 +1,4 @@
-import { Garbage } from '../../../runtime/garbage.ts'
+import { countGarbage } from '../../../runtime/garbage.ts'
 
 /** The agent moves this much before it lets timers and other sockets have their turn. */
 const TURN_BYTES_MAX = 1024 * 1024
@@ -11,12 +11,11 @@ const RESUMED_PER_TURN = 8
  */
 export class Pace {
   #bytes = 0
-  readonly #garbage = new Garbage()
   readonly #waiting: (() => void)[] = []
 
   /** Counts bytes that were moved. False if their source must `wait`. */
   spend(bytes: number): boolean {
-    this.#garbage.add(bytes)
+    countGarbage(bytes)
     this.#bytes += bytes
     return this.#bytes <= TURN_BYTES_MAX
   }

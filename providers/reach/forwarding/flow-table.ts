@@ -1,5 +1,5 @@
 import type { Timer, Timers } from '../../../runtime/clock.ts'
-import { Garbage } from '../../../runtime/garbage.ts'
+import { countGarbage } from '../../../runtime/garbage.ts'
 import type { TrafficUsage } from '../usage.ts'
 import type { DatagramSink } from './datagrams.ts'
 import { Flow, type FlowKeeper } from './flow.ts'
@@ -33,7 +33,6 @@ export class FlowTable implements FlowKeeper {
   readonly #with: FlowTableCollaborators
   readonly #fresh: Flows = new Map()
   readonly #established: Flows = new Map()
-  readonly #garbage = new Garbage()
   #max: number
   #sweep: Timer | null = null
 
@@ -47,7 +46,7 @@ export class FlowTable implements FlowKeeper {
     const { usage, clock } = this.#with
     if (usage.flows >= this.#max && !this.#closeOldest(this.#fresh, YIELD_MS.fresh)) {
       usage.datagrams.refused++
-      this.#garbage.add(0)
+      countGarbage(0)
       return null
     }
     const flow = new Flow(client, this, usage)
@@ -59,7 +58,7 @@ export class FlowTable implements FlowKeeper {
 
   received(flow: Flow, bytes: number): boolean {
     const { usage, clock } = this.#with
-    this.#garbage.add(bytes)
+    countGarbage(bytes)
     this.#fresh.delete(flow)
     const isEstablished = this.#established.delete(flow) || (flow.isConversation && this.#makeRoom())
     const flows = isEstablished ? this.#established : this.#fresh

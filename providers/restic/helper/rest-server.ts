@@ -10,7 +10,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { join } from 'node:path'
 import { finished, pipeline } from 'node:stream/promises'
 import { messageOf } from '../../../runtime/errors.ts'
-import { Garbage } from '../../../runtime/garbage.ts'
+import { countGarbage } from '../../../runtime/garbage.ts'
 import { HELPER_PATHS } from '../../helpers/mounts.ts'
 import { SOCKET_NAME } from '../../helpers/protocol.ts'
 import { HostFileError } from '../../host-files/errors.ts'
@@ -25,7 +25,6 @@ const DAMAGED_PACK = /^\/damaged\/([0-9a-f]{64})$/
 const SILENCE_MS = 150_000
 
 const sessions = new Map<string | undefined, { session: StoreSession; failures: ServerResponse }>()
-const garbage = new Garbage()
 
 /** Starts the REST server for this host's backup repositories, and resolves when it listens. */
 export async function serveStore(dataDir: string): Promise<void> {
@@ -106,7 +105,7 @@ async function send(
 
 async function* collected(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   for await (const chunk of chunks) {
-    garbage.add(chunk.length)
+    countGarbage(chunk.length)
     yield chunk
   }
 }

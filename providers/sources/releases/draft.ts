@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { statfs } from 'node:fs/promises'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { Garbage } from '../../../runtime/garbage.ts'
+import { countGarbage } from '../../../runtime/garbage.ts'
 import { sizeText } from '../../../runtime/text.ts'
 import type { BlobReader, Content } from '../blobs.ts'
 import { type FileEntry, isSame, quoted, refuse, type SourceEntry } from '../entry.ts'
@@ -31,7 +31,6 @@ export class ReleaseDraft {
   isBaseIntact = false
   readonly #disk: ReleaseFileSystem
   readonly #unsynced: UnsyncedPaths
-  readonly #garbage = new Garbage()
   /** Those that are known to be real folders. */
   readonly #folders = new Set<string>()
 
@@ -149,7 +148,7 @@ export class ReleaseDraft {
         if (bytes > entry.bytes) break
         digest.update(chunk)
         await this.#disk.writeFile(fd, chunk)
-        this.#garbage.add(chunk.length)
+        countGarbage(chunk.length)
         this.#unsynced.add(path, chunk.length)
         if (this.#unsynced.isDue) await this.#unsynced.sync(signal)
         await pace(signal)

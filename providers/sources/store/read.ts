@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { type FileHandle, open } from 'node:fs/promises'
-import { Garbage } from '../../../runtime/garbage.ts'
+import { countGarbage } from '../../../runtime/garbage.ts'
 import type { Blob } from '../blobs.ts'
 import { SourceError } from '../errors.ts'
 import { hashOf } from '../manifest.ts'
@@ -16,8 +16,6 @@ const BATCH_BLOBS = 1024
 /** To read over such a gap costs less than another call. */
 const GAP_BYTES_MAX = 16 * 1024
 const PIECE_BYTES = 512 * 1024
-
-const garbage = new Garbage()
 
 /** As `BlobReader.read`. A damaged blob is dropped. */
 export async function* readBlobs(
@@ -110,7 +108,7 @@ async function* readLarge(packs: Packs, [hash, slot]: Located, signal: AbortSign
         packs.dropDamaged([[hash, slot]])
         throw damaged(hash)
       }
-      garbage.add(bytes)
+      countGarbage(bytes)
       yield piece
     }
   } finally {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { Garbage } from '../../../runtime/garbage.ts'
+import { countGarbage } from '../../../runtime/garbage.ts'
 import { SerialQueue } from '../../../runtime/serial-queue.ts'
 import type { BlobWriter, Content, StoredBlob } from '../blobs.ts'
 import { SourceError } from '../errors.ts'
@@ -14,8 +14,6 @@ interface WriterOptions {
   /** Hears of the first `close`. */
   readonly closed: () => void
 }
-
-const garbage = new Garbage()
 
 /** Gathers small blobs in memory and writes them as packs. Several `add` may be under way at once. */
 export class PackWriter implements BlobWriter {
@@ -126,7 +124,7 @@ class LargeBlob {
   }
 
   async write(piece: Uint8Array): Promise<void> {
-    garbage.add(piece.length)
+    countGarbage(piece.length)
     for (let at = 0; at < piece.length;) {
       const part = piece.subarray(at, at + this.#buffer.length - this.#filled)
       this.#digest.update(part)

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { ByteReader } from '../../../runtime/byte-reader.ts'
 import { messageOf } from '../../../runtime/errors.ts'
 import { FRAMES, frameHead, readFrames } from '../../../runtime/framed-socket.ts'
-import { Garbage } from '../../../runtime/garbage.ts'
+import { countGarbage } from '../../../runtime/garbage.ts'
 import { readUpTo } from '../../../runtime/read.ts'
 import { shorten } from '../../../runtime/text.ts'
 import type { Blob, Content } from '../blobs.ts'
@@ -65,10 +65,9 @@ export async function* encodeBlobs(
     const bytes = Buffer.concat([frameHead(FRAMES.data, waitingBytes), ...waiting, ...after])
     waiting = []
     waitingBytes = 0
-    garbage.add(bytes.length)
+    countGarbage(bytes.length)
     return bytes
   }
-  const garbage = new Garbage()
   let last = END
   try {
     for await (const { hash, bytes, content } of blobs) {
@@ -99,14 +98,13 @@ export async function* encodeBlobs(
  */
 export async function* decodeBlobs(input: Input, { checksHashes = true } = {}): AsyncGenerator<Blob> {
   const reader = new ByteReader(dataOf(input))
-  const garbage = new Garbage()
   let unread = 0
   async function* large(hash: string): AsyncGenerator<Buffer> {
     const digest = checksHashes ? createHash('sha256') : null
     try {
       for await (const piece of reader.pieces(unread)) {
         unread -= piece.length
-        garbage.add(piece.length)
+        countGarbage(piece.length)
         digest?.update(piece)
         if (unread === 0 && digest && digest.digest('hex') !== hash) throw damaged(hash)
         yield piece

@@ -1,6 +1,7 @@
 import type { Readable, Writable } from 'node:stream'
 import { ByteReader } from '../../../../runtime/byte-reader.ts'
 import { FRAMES, frameHead } from '../../../../runtime/framed-socket.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import { fieldsOf, parseJson } from '../../../../runtime/json.ts'
 
 /**
@@ -27,8 +28,11 @@ export async function* framesOf(stream: AsyncIterable<Buffer>): AsyncGenerator<E
   const reader = new ByteReader(stream)
   while (!(await reader.hasEnded())) {
     const head = await reader.read(5)
-    if (head.readUInt32BE(1) > FRAME_BYTES_MAX) throw new Error('a frame is too long')
-    yield { kind: head.readUInt8(0), body: await reader.read(head.readUInt32BE(1)) }
+    const length = head.readUInt32BE(1)
+    if (length > FRAME_BYTES_MAX) throw new Error('a frame is too long')
+    // The body is a copy of the pieces in which it has arrived.
+    countGarbage(2 * length)
+    yield { kind: head.readUInt8(0), body: await reader.read(length) }
   }
 }
 

@@ -7,7 +7,7 @@ import type { FilesClient, HostFilesRequest } from '../../../../providers/projec
 import { ProjectError, refused } from '../../../../providers/projects/model/errors.ts'
 import type { Copy } from '../../../../providers/projects/runner/copy.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import { packTar } from '../../../../runtime/tar.ts'
 import {
   type ExecFrame,
@@ -141,10 +141,9 @@ function filesClientOf(
         await send(socket, KINDS.data, { entries: entries.slice(at, at + ENTRIES_PER_FRAME) })
     },
     async send(members) {
-      const garbage = new Garbage()
       for await (const bytes of packTar(members)) {
         signal.throwIfAborted()
-        garbage.add(bytes.length)
+        countGarbage(bytes.length)
         await sendBytes(socket, bytes)
       }
     },

@@ -2,7 +2,7 @@ import type { Blob } from '../../../../providers/sources/blobs.ts'
 import { type Manifest, pageBlob, rootBlob } from '../../../../providers/sources/manifest.ts'
 import { encodeBlobs } from '../../../../providers/sources/transfer/frames.ts'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import type { ApiClient, ApiRequest } from '../../../cli/api-client.ts'
 import { CliError } from '../../../cli/errors.ts'
 import { QUORUM_REMEDY, saysNoLeader } from '../../../cli/no-leader.ts'
@@ -113,12 +113,11 @@ async function sendFiles(
 ): Promise<void> {
   const stop = new AbortController()
   const stall = setTimeout(() => stop.abort(), PATIENCE_MS)
-  const garbage = new Garbage()
   let bytes = 0
   let failure: unknown
   const allocate = (wanted: number): Buffer => {
     stall.refresh()
-    garbage.add(wanted)
+    countGarbage(wanted)
     onProgress(bytes, bytesInAll)
     bytes += wanted
     return Buffer.allocUnsafe(wanted)

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { isDeepStrictEqual } from 'node:util'
-import { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import { fixedDelayLoop } from '../../../../runtime/loop.ts'
 import { shellQuote } from '../../../../runtime/shell-quote.ts'
 import { abridged } from '../../../../runtime/text.ts'
@@ -250,10 +250,9 @@ async function whileRoomLasts<T>(
 }
 
 async function* metered(file: AsyncIterable<Buffer>, onProgress: TransferListener): AsyncGenerator<Buffer> {
-  const garbage = new Garbage()
   let bytes = 0
   for await (const chunk of file) {
-    garbage.add(chunk.length)
+    countGarbage(chunk.length)
     bytes += chunk.length
     onProgress(bytes, null)
     yield chunk

@@ -1,6 +1,6 @@
 import { mkdir, open, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import type { ResticPart, TransferListener } from '../../../restic/repository.ts'
 import { refused } from '../../model/errors.ts'
 import type { Roots } from '../../runner/folders.ts'
@@ -37,7 +37,6 @@ export class BackupSpool {
     onProgress: TransferListener,
   ): Promise<void> {
     await using file = await open(await this.#prepare('durable', path), 'w', 0o600)
-    const garbage = new Garbage()
     let [written, allowed] = [0, 0]
     await fill(async (bytes) => {
       if (written >= allowed) {
@@ -47,7 +46,7 @@ export class BackupSpool {
         allowed = written + ROOM_STEP_BYTES
       }
       await file.appendFile(bytes)
-      garbage.add(bytes.length)
+      countGarbage(bytes.length)
       written += bytes.length
       onProgress(written, null)
     })

@@ -1,5 +1,5 @@
 import { FRAMES } from '../../../../runtime/framed-socket.ts'
-import { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import { SerialQueue } from '../../../../runtime/serial-queue.ts'
 import { pause } from '../../../../runtime/wait.ts'
 import { PoolError } from '../../../pools/errors.ts'
@@ -184,11 +184,10 @@ export class PoolReceiver {
   }
 
   async *#counted(frames: AsyncGenerator<Buffer, unknown>): AsyncGenerator<Buffer> {
-    const garbage = new Garbage()
     let frame = await frames.next()
     for (; !frame.done; frame = await frames.next()) {
       this.receivedBytes = (this.receivedBytes ?? 0) + frame.value.length
-      garbage.add(frame.value.length)
+      countGarbage(frame.value.length)
       yield frame.value
     }
     const end = frame.value as SnapshotEnd

@@ -9,7 +9,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type Docker from 'dockerode'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import { Semaphore } from '../../../../runtime/semaphore.ts'
 import { entriesOf, isLostAndFound, TYPES, tarOf } from '../../../../runtime/tar.ts'
 import { agree, type DockerEngine } from '../../../docker/engine/docker-engine.ts'
@@ -362,11 +362,10 @@ export class Storage {
     const end = new AbortController()
     const stalled = () => new ProjectError('PRJ_FAILED', `no byte has moved for ${stallMs / 1000} s`)
     const timer = setTimeout(() => end.abort(stalled()), stallMs)
-    const garbage = new Garbage()
     async function* watched(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
       for await (const chunk of stream) {
         timer.refresh()
-        garbage.add(chunk.length)
+        countGarbage(chunk.length)
         yield chunk
       }
     }

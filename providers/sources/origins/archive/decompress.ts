@@ -7,7 +7,7 @@ import {
   createZstdDecompress,
 } from 'node:zlib'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import { refuse } from '../../entry.ts'
 
 /** Each piece is one trip to the thread pool. */
@@ -23,8 +23,6 @@ const DECODERS = {
 const PADDING_BYTES_MAX = 2 ** 20
 
 export type Compression = keyof typeof DECODERS
-
-const garbage = new Garbage()
 
 /** Whether `decompress` knows this Content-Encoding. */
 export function isCompression(encoding: string): encoding is Compression {
@@ -59,7 +57,7 @@ export async function* decompress(
   })
   try {
     for await (const piece of decoder as AsyncIterable<Buffer>) {
-      garbage.add(piece.length)
+      countGarbage(piece.length)
       yield piece
     }
     await fed

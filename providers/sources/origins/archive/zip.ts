@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { crc32, inflateRawSync } from 'node:zlib'
 import { type Entry, fromRandomAccessReaderPromise, getFileNameLowLevel, type ZipFile } from 'yauzl'
 import { messageOf } from '../../../../runtime/errors.ts'
-import { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import { readUpTo } from '../../../../runtime/read.ts'
 import { refuse } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
@@ -26,8 +26,6 @@ interface Listed {
   readonly mode: number
   readonly isFolder: boolean
 }
-
-const garbage = new Garbage()
 
 /** As `unpack`, for a zip. */
 export async function unpackZip(content: AsyncIterable<Buffer>, task: UnpackTask): Promise<void> {
@@ -118,7 +116,7 @@ async function* contentOf(
       if (bytes > uncompressedSize) break
       // zlib answers 0 for a buffer without memory.
       if (piece.length > 0) crc = crc32(piece, crc)
-      garbage.add(piece.length)
+      countGarbage(piece.length)
       yield piece
     }
   } catch (error) {

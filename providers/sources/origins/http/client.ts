@@ -4,7 +4,6 @@ import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
 import type { LookupFunction } from 'node:net'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
-import { Garbage } from '../../../../runtime/garbage.ts'
 import { FETCH_HEADER } from '../../../../runtime/http-request.ts'
 import { SourceError } from '../../errors.ts'
 import { checkAddress, checkedLookup, isLoopback } from './addresses.ts'
@@ -38,7 +37,6 @@ export class OriginHttpClient implements Disposable {
   readonly signal: AbortSignal
   readonly #end = new AbortController()
   readonly #agents = new Map<string, http.Agent>()
-  readonly #garbage = new Garbage()
   readonly #network: HttpNetworkOptions
   readonly #ca: string | null
   readonly #release: () => void
@@ -106,7 +104,7 @@ export class OriginHttpClient implements Disposable {
       reject(Object.assign(new Error(), { code: 'ECONNRESET' }))
     })
     request.on('response', (message: IncomingMessage) => {
-      download = new HttpDownload(message, { name, stallMs, signal, garbage: this.#garbage })
+      download = new HttpDownload(message, { name, stallMs, signal })
       resolve(download)
     })
     request.end()

@@ -1,7 +1,7 @@
 import { createHash, type Hash } from 'node:crypto'
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { formatGoDuration } from '../../../../runtime/duration.ts'
-import type { Garbage } from '../../../../runtime/garbage.ts'
+import { countGarbage } from '../../../../runtime/garbage.ts'
 import { quoted } from '../../entry.ts'
 import { SourceError } from '../../errors.ts'
 
@@ -10,7 +10,6 @@ interface DownloadOptions {
   readonly name: string
   readonly stallMs: number
   readonly signal: AbortSignal
-  readonly garbage: Garbage
 }
 
 /** An answer whose body is still to come. Reading it throws a SourceError before its end if it is cut or damaged, or stalls. */
@@ -48,7 +47,7 @@ export class HttpDownload implements AsyncIterable<Buffer> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Buffer> {
-    const { name, stallMs, signal, garbage } = this.#options
+    const { name, stallMs, signal } = this.#options
     const stalled = () =>
       this.fail(
         this.#error(`has stalled: nothing came for ${formatGoDuration(stallMs)} after ${this.#progress()}`),
@@ -59,7 +58,7 @@ export class HttpDownload implements AsyncIterable<Buffer> {
         // The time that the reader takes is not the server's.
         clearTimeout(timer)
         this.#bytes += piece.length
-        garbage.add(piece.length)
+        countGarbage(piece.length)
         for (const { hash } of this.#checksums) hash.update(piece)
         yield piece
         timer = setTimeout(stalled, stallMs)
