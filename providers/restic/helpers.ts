@@ -18,6 +18,9 @@ export const CAPABILITIES = {
   write: ['SYS_ADMIN', 'CHOWN', 'FOWNER', 'FSETID', 'MKNOD', 'SETFCAP'],
 } as const
 
+/** A helper that serves many callers gets a larger thread pool, so that a network share that hangs leaves threads for the others. */
+export const SERVING_ENV = { UV_THREADPOOL_SIZE: '32' } as const
+
 /** Runs restic and the tasks of `helper/tasks.ts` in one-off helpers. All methods throw ResticError or DockerError. */
 export class BackupHelpers extends CommandHelpers {
   readonly #sources: string | undefined

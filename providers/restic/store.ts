@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { SocketHelper } from '../helpers/socket-helper.ts'
 import { ResticError } from './errors.ts'
-import type { BackupHelpers } from './helpers.ts'
+import { type BackupHelpers, SERVING_ENV } from './helpers.ts'
 
 interface Server {
   readonly dataDir: string
@@ -67,9 +67,7 @@ export class RepositoryStore {
     const dataDir = this.#dataDir()
     const helper = new SocketHelper(this.#helpers, async (signal) => {
       await this.#prepareDataDir?.(signal)
-      // The thread pool is enlarged, so that a network share that hangs leaves threads for the other targets.
-      const env = { UV_THREADPOOL_SIZE: '32' }
-      return { ...this.#helpers.commandFor('serveStore', dataDir), env, capabilities: [] }
+      return { ...this.#helpers.commandFor('serveStore', dataDir), env: SERVING_ENV, capabilities: [] }
     })
     return { dataDir, helper, sockets: new Set() }
   }

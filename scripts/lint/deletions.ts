@@ -6,7 +6,7 @@ const DELETION =
 const DELETERS: Readonly<Record<string, string>> = {
   'backups/restore/into-pool.ts': 'an unfinished restore',
   'backups/restore/pending.ts': 'a restore on which no project has started',
-  'data/marks/mark-files.ts': 'marks',
+  'data/marks/mark-folders.ts': 'marks',
   'data/names/arrival.ts': 'staged copies',
   'data/names/renaming.ts': 'volumes whose data have left them',
   'data/storage/volumes.ts': 'blockers, and volumes that are bound to a pool',

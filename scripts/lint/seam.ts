@@ -62,6 +62,7 @@ const CACHES = [
   'discovery/health/probes/docker-modem.ts',
   'providers/compose/parsing.ts',
   'providers/projects/model/ports/fates.ts',
+  'runtime/garbage.ts',
 ]
 
 const MODULE = /(?:^(?!import type ).* from |(?<!typeof )import\(|getBuiltinModule\()'node:([\w/]+)'/gm

@@ -1,4 +1,4 @@
-/* Reads and writes the marks of a project while a move keeps a helper ready. `DataMarks` does the same through Docker at all other times. */
+/* Reads and writes the marks of a project while a move keeps a helper ready. `MarkFolders` does the same through Docker at all other times. */
 
 import { chown, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

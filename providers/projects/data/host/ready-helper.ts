@@ -5,7 +5,7 @@ import { exchange, resultOf } from '../../../helpers/exchange.ts'
 import { SocketHelper } from '../../../helpers/socket-helper.ts'
 import { decodeError, ResticError } from '../../../restic/errors.ts'
 import type { TaskOutcome } from '../../../restic/helper/tasks.ts'
-import type { BackupHelpers } from '../../../restic/helpers.ts'
+import { type BackupHelpers, SERVING_ENV } from '../../../restic/helpers.ts'
 
 /** How long a task may go on after its caller has given up. Ending the container sooner would fail the tasks of other projects too. */
 const GRACE_MS = 3000
@@ -19,9 +19,10 @@ export class ReadyHelper {
 
   /** Starts the container. If that fails, the helper never becomes ready. */
   constructor(helpers: BackupHelpers) {
-    // The thread pool is enlarged, so that a network share that hangs leaves threads for the other tasks.
-    const env = { UV_THREADPOOL_SIZE: '32' }
-    this.#container = new SocketHelper(helpers, async () => ({ ...helpers.commandFor('serveTasks'), env }))
+    this.#container = new SocketHelper(helpers, async () => ({
+      ...helpers.commandFor('serveTasks'),
+      env: SERVING_ENV,
+    }))
     this.#container.connect().then(
       (socket) => {
         socket?.destroy()

@@ -10,8 +10,8 @@ import { adopted, words } from './named-data.ts'
 import { onTwoHosts, type SimulatedHost } from './site.ts'
 
 const markOf = (volume: string) => ({ places: { 'volume:db': { volume } } })
-const write = (host: SimulatedHost, volume: string, signal = NEVER) =>
-  host.marks.write('shop', 'blocked', markOf(volume), signal)
+const write = (host: SimulatedHost, volume: string) =>
+  host.marks.write('shop', 'blocked', markOf(volume), NEVER)
 const readThroughDocker = async ({ storage, dataDir }: SimulatedHost) =>
   (await new DataMarks(storage, dataDir).read('shop', NEVER)).blocked
 const helpersOn = ({ docker }: SimulatedHost) =>
