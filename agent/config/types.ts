@@ -194,6 +194,8 @@ export interface Config {
     readonly everyMs: number
     readonly keep: number
     readonly directory: string
+    /** Public keys of age; none = plain files. */
+    readonly recipients: readonly string[]
   } | null
   readonly providers: {
     /** The folder of files from which services are registered; null = none. */

@@ -4,7 +4,7 @@ import { type ClientOptions, clientCommand, connect, newCommand } from '../clien
 import { helpNotes } from '../help/notes.ts'
 import type { CliIo } from '../io.ts'
 import { cell, renderTable } from '../table.ts'
-import type { CheckedFile, RestoreFlags } from '../transfer/snapshot-files.ts'
+import type { CheckedFile, RestoreFlags, SaveFlags } from '../transfer/snapshot-files.ts'
 
 /** `constellation snapshot`: backups of all keys. */
 export function snapshotCommand(io: CliIo): Command {
@@ -23,12 +23,18 @@ function saveCommand(io: CliIo): Command {
     'constellation snapshot save keys.tgz',
     'constellation snapshot save --force /var/backups/keys.tgz',
     'constellation snapshot save --stale keys.tgz      # what the node has, also without a leader',
+    'constellation snapshot save --recipient "$(age-keygen -y key.txt)" keys.tgz.age',
   ])
     .argument('<file>', 'file to write, readable by its owner only')
     .option('--force', 'replace the file if it exists')
     .option('--stale', 'do not ask the leader; the keys may be out of date')
+    .option(
+      '--recipient <public-key>',
+      'encrypt the file with age for this key; repeatable',
+      (key: string, others: readonly string[] = []) => [...others, key],
+    )
     .option('--json', 'print what the snapshot holds as JSON')
-    .action(async (file: string, options: ClientOptions & { force?: boolean; stale?: boolean }) => {
+    .action(async (file: string, options: ClientOptions & SaveFlags) => {
       const { saveFile } = await import('../transfer/snapshot-files.ts')
       show(io, options, await saveFile(await connect(options, io), file, options), `saved: ${file}`)
     })
@@ -39,6 +45,7 @@ function restoreCommand(io: CliIo): Command {
     'constellation snapshot restore keys.tgz',
     'constellation snapshot restore --http-addr 10.0.0.2:8500 keys.tgz',
     'constellation snapshot restore --settings restore --access restore --old-key-file old.key keys.tgz',
+    'constellation snapshot restore --identity-file key.txt keys.tgz.age',
   ])
     .argument('<file>', 'file that `snapshot save` or the schedule wrote')
     .addOption(choice('--settings', 'keep the settings of the cluster, or restore those of the file'))
@@ -54,6 +61,7 @@ function restoreCommand(io: CliIo): Command {
       '--old-key-file <file>',
       'cluster key from the time of the snapshot; only opens its TLS root, certificates, secrets and projects',
     )
+    .addOption(identityOption())
     .option('--json', 'print what the snapshot holds, and what came back, as JSON')
     .addHelpText(
       'after',
@@ -84,16 +92,21 @@ function choice(flag: string, description: string): Option {
   return new Option(`${flag} <choice>`, description).choices(['keep', 'restore'])
 }
 
+function identityOption(): Option {
+  return new Option('--identity-file <file>', 'file of age-keygen, which opens an encrypted snapshot file')
+}
+
 function inspectCommand(io: CliIo): Command {
   return newCommand('inspect', 'Check a snapshot file and print what it holds. Needs no agent.', [
     'constellation snapshot inspect keys.tgz',
     'constellation snapshot inspect --json keys.tgz | jq .keys',
   ])
     .argument('<file>', 'file that `snapshot save` or the schedule wrote')
+    .addOption(identityOption())
     .option('--json', 'print it as JSON')
-    .action(async (file: string, options: { json?: boolean }) => {
+    .action(async (file: string, options: { json?: boolean; identityFile?: string }) => {
       const { inspectFile } = await import('../transfer/snapshot-files.ts')
-      show(io, options, await inspectFile(file), null)
+      show(io, options, await inspectFile(file, options.identityFile), null)
     })
 }
 

@@ -7,6 +7,7 @@ import { exists, replaceFile } from '../../../runtime/atomic-file.ts'
 import { type Archive, readArchive } from '../../cluster/snapshot/archive.ts'
 import { partOf, type RestorePart } from '../../cluster/snapshot/contents.ts'
 import { type Choices, OLD_KEY_HEADER } from '../../cluster/snapshot/decision.ts'
+import type { Opener } from '../../cluster/snapshot/encryption.ts'
 import { ArchiveError } from '../../cluster/snapshot/errors.ts'
 import type { RestoreReport } from '../../cluster/snapshot/plan.ts'
 import { bytesOf, spool } from '../../cluster/snapshot/spool.ts'
@@ -20,6 +21,8 @@ const REFUSAL_BYTES_MAX = 1 << 20
 /** A snapshot file that was found whole. */
 export interface CheckedFile extends Archive {
   readonly fileBytes: number
+  /** The size without encryption. */
+  readonly plainBytes: number
   /** The number of keys in each part that it has. */
   readonly holds: Readonly<Partial<Record<RestorePart, number>>>
 }
@@ -27,18 +30,29 @@ export interface CheckedFile extends Archive {
 /** The flags of `snapshot restore`. */
 export interface RestoreFlags extends Omit<Choices, 'oldKeys' | 'hasPushedFiles'> {
   readonly oldKeyFile?: string
+  readonly identityFile?: string
 }
 
+/** The flags of `snapshot save`. */
+export interface SaveFlags {
+  readonly force?: boolean
+  readonly stale?: boolean
+  readonly recipient?: readonly string[]
+}
+
+const AS_IT_IS: Opener = (source) => source
+
 /** Reads and checks a snapshot file. @throws CliError */
-export function inspectFile(path: string): Promise<CheckedFile> {
-  return check(createReadStream(path)).catch(failure('read', path))
+export async function inspectFile(path: string, identityFile?: string): Promise<CheckedFile> {
+  const opener = await openerOf(identityFile)
+  return check(createReadStream(path), opener).catch(failure('read', path))
 }
 
 /** Saves a snapshot. The file gets its name only once it has been read back. @throws CliError */
 export async function saveFile(
   api: ApiClient,
   path: string,
-  { force, stale }: { readonly force?: boolean; readonly stale?: boolean },
+  { force, stale, recipient = [] }: SaveFlags,
 ): Promise<CheckedFile> {
   const refuseToReplace = async (): Promise<void> => {
     if (force !== true && (await exists(path)))
@@ -48,12 +62,16 @@ export async function saveFile(
   const checked = Promise.withResolvers<CheckedFile>()
   try {
     await refuseToReplace()
+    const { encrypt, opener } =
+      recipient.length === 0
+        ? { encrypt: AS_IT_IS, opener: AS_IT_IS }
+        : await (await import('../../cluster/snapshot/encryption.ts')).encrypterWithOpener(recipient)
     const request = { timeoutMs: SILENCE_MS, signal: ended.signal }
     const { status, body } = await api.stream(`/v1/snapshot${stale === true ? '?stale' : ''}`, request)
     if (status !== 200) throw api.refusal({ status, body: await readAll(body, REFUSAL_BYTES_MAX) })
-    await replaceFile(path, download(api, body), {
+    await replaceFile(path, encrypt(download(api, body)), {
       async check(temporary) {
-        checked.resolve(await check(createReadStream(temporary)))
+        checked.resolve(await check(createReadStream(temporary), opener))
         await refuseToReplace()
       },
     })
@@ -86,9 +104,10 @@ export async function restoreFile(
 ): Promise<{ readonly checked: CheckedFile; readonly report: RestoreReport | null }> {
   const { access, tlsRoot, oldKeyFile } = flags
   const { query, headers } = await encodeChoices(flags)
+  const opener = await openerOf(flags.identityFile)
   const file = await openToReadTwice(path).catch(failure('read', path))
   try {
-    const checked = await check(bytesOf(file)).catch(failure('read', path))
+    const checked = await check(bytesOf(file), opener).catch(failure('read', path))
     // An agent that has the route answers 405.
     const isOlder = (await api.send('/api/v1/snapshot')).status === 404
     if (isOlder && (access || tlsRoot || oldKeyFile || checked.holds['ttl-keys'] || checked.holds.revoked)) {
@@ -100,7 +119,7 @@ export async function restoreFile(
     const answer = await api.expect(`${isOlder ? '' : '/api'}/v1/snapshot${query}`, {
       method: 'PUT',
       headers,
-      body: { length: (await file.stat()).size, chunks: bytesOf(file) },
+      body: { length: checked.plainBytes, chunks: opener(bytesOf(file)) },
       timeoutMs: SILENCE_MS + checked.meta.keys + Math.ceil(checked.stateBytes / 1024),
     })
     return { checked, report: isOlder ? null : (api.parse(answer) as RestoreReport) }
@@ -131,20 +150,29 @@ async function openToReadTwice(path: string): Promise<FileHandle> {
   return spool(tmpdir(), file.createReadStream()).finally(() => file.close())
 }
 
-async function check(source: AsyncIterable<Buffer>): Promise<CheckedFile> {
+async function openerOf(identityFile: string | undefined): Promise<Opener> {
+  if (identityFile === undefined) return AS_IT_IS
+  const { openerFrom } = await import('../../cluster/snapshot/encryption.ts')
+  return openerFrom(identityFile).catch(failure('read', identityFile))
+}
+
+async function check(source: AsyncIterable<Buffer>, opener: Opener): Promise<CheckedFile> {
   const holds: Partial<Record<RestorePart, number>> = {}
-  let fileBytes = 0
-  async function* counting(): AsyncGenerator<Buffer> {
-    for await (const chunk of source) {
-      fileBytes += chunk.length
+  const sizes = { fileBytes: 0, plainBytes: 0 }
+  async function* counting(size: keyof typeof sizes, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      sizes[size] += chunk.length
       yield chunk
     }
   }
-  const archive = await readArchive(counting(), (record) => {
-    const part = partOf(record)
-    if (part !== null) holds[part] = (holds[part] ?? 0) + 1
-  })
-  return { ...archive, fileBytes, holds }
+  const archive = await readArchive(
+    counting('plainBytes', opener(counting('fileBytes', source))),
+    (record) => {
+      const part = partOf(record)
+      if (part !== null) holds[part] = (holds[part] ?? 0) + 1
+    },
+  )
+  return { ...archive, ...sizes, holds }
 }
 
 /** Turns an error of the file system or of the archive into one line. */

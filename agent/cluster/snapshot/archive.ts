@@ -21,6 +21,7 @@ const OTHER_BYTES_MAX = 1 << 20
 const CHUNK_BYTES = 64 << 10
 
 const GZIP_MAGIC = Buffer.of(0x1f, 0x8b)
+const AGE_MAGIC = 'age-encryption.org/'
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>
 
@@ -236,6 +237,11 @@ async function* gzipOnly(source: Chunks): AsyncGenerator<Uint8Array> {
   let bytes = 0
   for await (const chunk of source) {
     if (bytes + chunk.length > ARCHIVE_BYTES_MAX) throw tooLarge()
+    if (bytes === 0 && String.fromCharCode(...chunk.subarray(0, AGE_MAGIC.length)) === AGE_MAGIC)
+      throw new ArchiveError(
+        'SNP_ENCRYPTED',
+        'the snapshot is encrypted with age; pass your key as --identity-file',
+      )
     if (GZIP_MAGIC.subarray(bytes, bytes + chunk.length).some((byte, at) => byte !== chunk[at])) break
     bytes += chunk.length
     yield chunk

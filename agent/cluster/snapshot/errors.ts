@@ -1,9 +1,9 @@
 import { CodedError } from '../../../runtime/errors.ts'
 
 /** Why an archive of keys cannot be used. A code is never reused for another meaning. */
-type ArchiveErrorCode = 'SNP_DAMAGED' | 'SNP_FOREIGN' | 'SNP_TOO_LARGE'
+type ArchiveErrorCode = 'SNP_DAMAGED' | 'SNP_ENCRYPTED' | 'SNP_FOREIGN' | 'SNP_TOO_LARGE'
 
-/** An archive that is damaged, not ours or too large. The message completes "the snapshot …". Nothing was changed. */
+/** An archive that is damaged, encrypted, not ours or too large. The message completes "the snapshot …". Nothing was changed. */
 export class ArchiveError extends CodedError<ArchiveErrorCode> {
   override name = 'ArchiveError'
 }

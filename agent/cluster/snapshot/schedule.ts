@@ -21,6 +21,8 @@ interface ClusterSnapshotScheduleOptions {
   /** How many files are kept. */
   readonly keep: number
   readonly directory: string
+  /** The public keys of age for which the files are encrypted; none for plain files. */
+  readonly recipients: readonly string[]
 }
 
 interface ClusterSnapshotScheduleCollaborators {
@@ -46,6 +48,7 @@ const CHECK_MS = 1000
 /** After a failure the next try comes after this time, or when the schedule says if that is sooner. */
 const RETRY_MS = 60_000
 const READ_TIMEOUT_MS = 10_000
+const FILE_NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-(\d{1,16})(?:\.tgz|-([\w+-]+)\.tgz\.age)$/
 
 /** A scheduled snapshot in its folder. */
 interface ClusterSnapshotFile {
@@ -53,9 +56,9 @@ interface ClusterSnapshotFile {
   /** When it was made, Unix milliseconds. */
   readonly createdMs: number
   readonly index: number
+  /** Only an encrypted file has this. Its name tells it, since the node cannot look inside. */
+  readonly clusterId?: string
 }
-
-const SUFFIX = '.tgz'
 
 /** Regularly saves all keys to a new file of this node, and removes its oldest files. */
 export class ClusterSnapshotSchedule {
@@ -122,13 +125,18 @@ export class ClusterSnapshotSchedule {
     }
   }
 
+  get #encrypts(): boolean {
+    return this.#options.recipients.length > 0
+  }
+
   /** When the first snapshot after a start is due. It counts from the newest file, so a restart does not delay it. */
   async #firstDue(): Promise<number> {
     const { clock } = this.#with
     const { everyMs } = this.#options
     await this.#prepare()
     const newest = (await this.#files()).at(-1)
-    if (newest === undefined) return clock.now()
+    // Whoever turns encryption on wants to see it work.
+    if (newest === undefined || isEncrypted(newest) !== this.#encrypts) return clock.now()
     const age = Math.max(0, clock.wall() - newest.createdMs)
     return clock.now() + Math.max(0, everyMs - age)
   }
@@ -158,7 +166,7 @@ export class ClusterSnapshotSchedule {
 
   async #save(): Promise<void> {
     const { backups, clock, log, metrics } = this.#with
-    const { directory, node } = this.#options
+    const { directory, node, recipients } = this.#options
     const started = clock.now()
     await this.#prepare()
     const saved = await backups.save('default', { signal: this.#abort.signal, timeoutMs: READ_TIMEOUT_MS })
@@ -167,22 +175,29 @@ export class ClusterSnapshotSchedule {
       log.debug({ index: saved.meta.index }, 'no key changed since the last scheduled snapshot')
       return
     }
-    const name = snapshotFileName(node, Date.parse(saved.meta.created), saved.meta.index)
+    const { created, index, clusterId } = saved.meta
+    const encrypt = this.#encrypts ? (await import('./encryption.ts')).encrypterFor(recipients) : null
+    const name = snapshotFileName(node, Date.parse(created), index, encrypt && String(clusterId))
     const path = join(directory, name)
-    const bytes = await replaceFile(path, addAbortSignal(this.#abort.signal, saved.open()))
+    const archive = addAbortSignal(this.#abort.signal, saved.open())
+    const bytes = await replaceFile(path, encrypt?.(archive) ?? archive)
     this.#newest = { name, meta: saved.meta }
     const ms = clock.now() - started
     this.#tookMs = ms
     metrics.saved({ ms, bytes, wallMs: clock.wall() })
-    log.info({ path, index: saved.meta.index, keys: saved.meta.keys, bytes }, 'saved a scheduled snapshot')
-    await this.#removeOldest(name, String(saved.meta.clusterId))
+    log.info({ path, index, keys: saved.meta.keys, bytes }, 'saved a scheduled snapshot')
+    await this.#removeOldest(name, String(clusterId))
   }
 
   /** True if the newest file holds the same keys. A change raises the highest ModifyIndex, and a deletion lowers the count. */
   async #isUnchanged({ meta }: SavedArchive): Promise<boolean> {
     const newest = (await this.#files()).at(-1)
     if (newest === undefined) return false
-    if (this.#newest?.name !== newest.name) this.#newest = await this.#read(newest.name)
+    if (this.#newest?.name !== newest.name) {
+      // The recipients may have changed since an earlier run of the agent saved that file.
+      if (this.#encrypts || isEncrypted(newest)) return false
+      this.#newest = await this.#read(newest.name)
+    }
     const last = this.#newest?.meta
     return (
       last !== undefined &&
@@ -212,16 +227,11 @@ export class ClusterSnapshotSchedule {
   async #removeOldest(justMade: string, clusterId: string): Promise<void> {
     const { directory, keep } = this.#options
     const others: string[] = []
-    for (const { name } of await this.#files()) {
-      if (name === justMade) continue
-      const file = createReadStream(join(directory, name))
+    for (const file of await this.#files()) {
+      if (file.name === justMade) continue
       // A file that cannot be read saves nobody.
-      const madeBy = await peekMeta(file).then(
-        (meta) => meta.clusterId,
-        () => clusterId,
-      )
-      file.destroy()
-      if (isOwnOrOrigin(clusterId, madeBy)) others.push(name)
+      const madeBy = file.clusterId ?? (await clusterIdIn(join(directory, file.name)).catch(() => clusterId))
+      if (isOwnOrOrigin(clusterId, madeBy)) others.push(file.name)
     }
     for (const name of others.slice(0, Math.max(0, others.length - (keep - 1)))) {
       await rm(join(directory, name), { force: true })
@@ -229,21 +239,40 @@ export class ClusterSnapshotSchedule {
   }
 }
 
-/** `constellation-n1-20261121T034107Z-45.tgz`: the node that made it, the time (UTC), and the index of its last log entry. */
-export function snapshotFileName(node: string, createdMs: number, index: number): string {
+/**
+ * `constellation-n1-20261121T034107Z-45.tgz`: the node that made it, the time (UTC), and the index of its last log entry.
+ * @param clusterId only for an encrypted file, whose name ends with `-45-CLUSTER.tgz.age`
+ */
+export function snapshotFileName(
+  node: string,
+  createdMs: number,
+  index: number,
+  clusterId: string | null = null,
+): string {
   const time = new Date(createdMs).toISOString().replace(/[-:]|\.\d+/g, '')
-  return `${prefixOf(node)}${time}-${index}${SUFFIX}`
+  return `${prefixOf(node)}${time}-${index}${clusterId === null ? '.tgz' : `-${clusterId}.tgz.age`}`
 }
 
 /** Reads a file name; null unless the node with this name made the file. */
 export function parseSnapshotFileName(node: string, name: string): ClusterSnapshotFile | null {
   const prefix = prefixOf(node)
   if (!name.startsWith(prefix)) return null
-  const parts = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-(\d{1,16})\.tgz$/.exec(name.slice(prefix.length))
+  const parts = FILE_NAME.exec(name.slice(prefix.length))
   if (parts === null) return null
-  const [, year, month, day, hours, minutes, seconds, index] = parts
+  const [, year, month, day, hours, minutes, seconds, index, clusterId] = parts
   const createdMs = Date.parse(`${year}-${month}-${day}T${hours}:${minutes}:${seconds}Z`)
-  return Number.isNaN(createdMs) ? null : { name, createdMs, index: Number(index) }
+  return Number.isNaN(createdMs)
+    ? null
+    : { name, createdMs, index: Number(index), ...(clusterId && { clusterId }) }
+}
+
+function isEncrypted({ clusterId }: ClusterSnapshotFile): boolean {
+  return clusterId !== undefined
+}
+
+async function clusterIdIn(path: string): Promise<string> {
+  const file = createReadStream(path)
+  return (await peekMeta(file).finally(() => file.destroy())).clusterId
 }
 
 function prefixOf(node: string): string {

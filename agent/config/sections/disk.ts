@@ -1,12 +1,14 @@
 import { join } from 'node:path'
 import type { Given } from '../given.ts'
 import { absolutePath } from '../paths.ts'
-import { settingsOf, unset } from '../setting.ts'
+import { described, settingsOf, unset } from '../setting.ts'
 import type { Config } from '../types.ts'
-import { duration, integer, path } from '../values.ts'
+import { duration, integer, list, path, text } from '../values.ts'
 
 const setting = settingsOf((config) => config)
 const snapshots = settingsOf((config) => config.snapshots)
+
+const RECIPIENTS = 'public keys of age, such as `age-keygen -y KEY` prints'
 
 /** Where the node keeps its data. */
 export const DATA_SETTINGS = {
@@ -42,15 +44,28 @@ export const SNAPSHOTS_SETTINGS = {
     'Folder of the snapshot files.',
     'directory',
   ),
+  'snapshots.recipients': snapshots(
+    list(text(RECIPIENTS, (key) => key)),
+    described('[]: the files are not encrypted', []),
+    'Keys for which the snapshot files are encrypted.',
+    'recipients',
+  ),
 }
 
 /** The settings below `snapshots` with their defaults. */
 export function snapshotsConfig(given: Given, dataDir: string): Config['snapshots'] {
-  const { everyMs, keep, directory } = given.fields(SNAPSHOTS_SETTINGS)
+  const { everyMs, keep, directory, recipients } = given.fields(SNAPSHOTS_SETTINGS)
+  // The refusal of a single value would quote it, and it may be the secret key.
+  if (!recipients.every((key) => /^age1[a-z\d]{50,}$/.test(key)))
+    given.refuse(
+      'snapshots.recipients',
+      'has an entry that is no public key of age',
+      `a list of ${RECIPIENTS}`,
+    )
   if (everyMs === null) {
-    const idle = ['snapshots.keep', 'snapshots.directory'].find((key) => given.found.has(key))
+    const idle = Object.keys(SNAPSHOTS_SETTINGS).find((key) => given.found.has(key))
     if (idle !== undefined) given.warn(idle, 'has no effect without snapshots.every: no snapshots are saved')
     return null
   }
-  return { everyMs, keep, directory: directory ?? join(dataDir, 'snapshots') }
+  return { everyMs, keep, directory: directory ?? join(dataDir, 'snapshots'), recipients }
 }

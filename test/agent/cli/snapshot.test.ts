@@ -1,7 +1,10 @@
 import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from 'age-encryption'
 import t from 'tap'
+import { TEST_KEY } from '../../providers/sops/fixtures.ts'
 import { leftoverOf } from '../../runtime/leftover.ts'
 import { archiveOf, folder, recordsOf } from '../cluster/snapshot/fixtures.ts'
 import { inProcess, stubAgent } from './run.ts'
@@ -52,10 +55,11 @@ t.test('what cannot be read back is not kept', async (t) => {
     [{ status: 500, body: 'No cluster leader' }, /answered 500: No cluster leader/],
   ] as const) {
     const agent = await stubAgent({ 'GET /v1/snapshot': answer })
-    t.match(await inProcess('snapshot', 'save', join(path, 'x'), '--http-addr', agent.address), {
-      code: 1,
-      err: text,
-    })
+    for (const flags of [[], ['--recipient', TEST_KEY.recipient]])
+      t.match(await inProcess('snapshot', 'save', join(path, 'x'), '--http-addr', agent.address, ...flags), {
+        code: 1,
+        err: text,
+      })
     await agent.close()
   }
   t.same(await readdir(path), [])
@@ -93,6 +97,58 @@ t.test('restore sends a file that is whole, and no other', async (t) => {
   ])
   t.match(piped, { code: 0, err: /may have left out tokens/ })
   t.equal(agent.seen.at(-1)?.body, archive.toString('latin1'))
+})
+
+t.test('an encrypted file opens only whole, and only with its key', async (t) => {
+  // age encrypts in pieces of 64 KiB.
+  const archive = await archiveOf(recordsOf('a').map((each) => ({ ...each, value: randomBytes(200_000) })))
+  const agent = await stubAgent({ 'GET /v1/snapshot': { body: archive }, 'PUT /v1/snapshot': {} })
+  t.teardown(() => agent.close())
+  const path = await folder(t)
+  const [file, key] = [join(path, 'keys.tgz.age'), join(path, 'key.txt')]
+  const run = (...args: string[]) => inProcess('snapshot', ...args, file, '--http-addr', agent.address)
+  const restore = () => run('restore', '--identity-file', key)
+
+  for (const wrong of ['', TEST_KEY.identity, 'ssh-ed25519 AAAA', TEST_KEY.recipient.replace(/.$/, 'q')]) {
+    const result = await run('save', '--recipient', TEST_KEY.recipient, '--recipient', wrong)
+    t.match(result, { code: 1, err: /is no public key of age/ })
+    t.notMatch(result.err, /AGE-SECRET/)
+  }
+  t.same(await readdir(path), [])
+  t.match(await run('save', '--recipient', TEST_KEY.recipient), { code: 0, out: /keys: +1\n/ })
+  const encrypted = await readFile(file)
+  t.match(String(encrypted), /^age-encryption.org\/v1\n/)
+
+  t.match(await run('restore'), { code: 1, err: /encrypted with age; pass your key as --identity-file/ })
+  t.match(await restore(), { code: 1, err: /cannot read .*key.txt: ENOENT/ })
+  for (const text of ['', TEST_KEY.recipient, TEST_KEY.identity.slice(0, -1)]) {
+    await writeFile(key, text)
+    const result = await restore()
+    t.match(result, { code: 1, err: /key.txt: it is no plain file of age-keygen/ })
+    t.notMatch(result.err, /AGE-SECRET/)
+  }
+  const stranger = await generateX25519Identity()
+  await writeFile(key, stranger)
+  t.match(await restore(), { code: 1, err: /encrypted for none of the keys/ })
+  await writeFile(key, `\uFEFF# two keys\r\n${stranger}\r\n\r\n${TEST_KEY.identity}\r\n`)
+  const changed = encrypted.map((byte, at) => (at === 100_000 ? ~byte : byte))
+  for (const bytes of [changed, ...[10, 100, 275, 70_000, -1].map((end) => encrypted.subarray(0, end))]) {
+    await writeFile(file, bytes)
+    t.match(await restore(), { code: 1, err: /the snapshot is damaged/ })
+  }
+  t.equal(agent.seen.filter(({ method }) => method === 'PUT').length, 0)
+
+  for (const bytes of [encrypted, archive]) {
+    await writeFile(file, bytes)
+    t.match(await restore(), { code: 0 })
+    t.ok(agent.seen.at(-1)?.body === archive.toString('latin1'), 'the agent gets the plain snapshot')
+    const { out } = await inProcess('snapshot', 'inspect', '--json', '--identity-file', key, file)
+    t.match(JSON.parse(out), { keys: 1, fileBytes: bytes.length })
+  }
+  const postQuantum = await generateHybridIdentity()
+  await writeFile(key, postQuantum)
+  t.match(await run('save', '--force', '--recipient', await identityToRecipient(postQuantum)), { code: 0 })
+  t.match(await restore(), { code: 0 })
 })
 
 t.test('inspect asks nobody', async (t) => {

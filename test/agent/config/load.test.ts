@@ -555,7 +555,11 @@ t.test('snapshots are saved only where it is said how often', (t) => {
     everyMs: 1_800_000,
     keep: 24,
     directory: '/srv/data/snapshots',
+    recipients: [],
   })
+  const refused = refusal('snapshots: { every: 1h, recipients: [AGE-SECRET-KEY-1XYZ] }').join()
+  t.match(refused, /snapshots.recipients.*no public key of age/)
+  t.notMatch(refused, /XYZ/, 'a secret key in the wrong place is not quoted')
   const warnings: string[] = []
   const onWarning = (line: string) => warnings.push(line.replace(/^.*?: /, ''))
   t.equal(load('snapshots: { keep: 3 }', { onWarning }).snapshots, null)
@@ -672,7 +676,7 @@ providers: { docker: { socket: "tcp://127.0.0.1:2375", expose_by_default: true, 
       forwardPort: 8515,
       minHoldMs: 30_000,
     },
-    snapshots: { everyMs: 5_400_000, keep: 7, directory: join(dir, 'backups') },
+    snapshots: { everyMs: 5_400_000, keep: 7, directory: join(dir, 'backups'), recipients: [] },
     kv: { valueBytesMax: 4_194_304, keysMax: 5000, storeBytesMax: 8_589_934_592 },
     access: { required: false, keepsSecrets: false },
     etcd: { ...NO_ETCD, prefix: '/constellation/home/' },

@@ -14,13 +14,14 @@ import {
 } from '../../../../agent/cluster/snapshot/schedule.ts'
 import { backupFindings } from '../../../../agent/findings/rules/backups.ts'
 import { noLeader } from '../../../../consensus/errors.ts'
+import { TEST_KEY } from '../../../providers/sops/fixtures.ts'
 import { leftoverOf } from '../../../runtime/leftover.ts'
 import { folder, META, recordsOf } from './fixtures.ts'
 
 const HOUR_MS = 3_600_000
 
 /** A schedule of one hour that keeps two files, over a store of its own and a clock that stands still. */
-async function scheduled(t: Test, given: { directory?: string; keep?: number } = {}) {
+async function scheduled(t: Test, given: { directory?: string; keep?: number; recipients?: string[] } = {}) {
   const directory = given.directory ?? join(await folder(t), 'sub', 'snapshots')
   const clock = {
     ms: 0,
@@ -58,7 +59,13 @@ async function scheduled(t: Test, given: { directory?: string; keep?: number } =
       lastContactMs: 0,
     }
   }
-  const options = { node: 'n1', everyMs: HOUR_MS, keep: given.keep ?? 2, directory }
+  const options = {
+    node: 'n1',
+    everyMs: HOUR_MS,
+    keep: given.keep ?? 2,
+    directory,
+    recipients: given.recipients ?? [],
+  }
   const log = pino({ level: 'info' }, { write: (line: string) => void lines.push(line) })
   const metrics = new BackupMetrics(registry)
   const create = () =>
@@ -281,4 +288,47 @@ t.test('names of files', (t) => {
     t.equal(parseSnapshotFileName('n-1.x', other), null, other)
   t.equal(parseSnapshotFileName('n-1', name), null)
   t.end()
+})
+
+t.test('encrypted files are skipped and pruned like plain ones', async (t) => {
+  const plain = await scheduled(t)
+  await plain.schedule.check()
+  const { directory } = plain
+  const { schedule, create, clock, store, files } = await scheduled(t, {
+    directory,
+    recipients: [TEST_KEY.recipient],
+  })
+  const after = async (hours: number, running = schedule) => {
+    clock.ms += hours * HOUR_MS
+    await running.check()
+    return (await files()).map((name) => name.replace(/^.*T(\d\d)\d+Z/, '$1'))
+  }
+  t.same(await after(0), ['00-45-ours.tgz.age', '00-45.tgz'], 'the first is due at once, without a change')
+  t.match(String(await readFile(join(directory, (await files())[0]))), /^age-encryption/)
+  store.index = 50
+  await after(1)
+  store.index = 60
+  t.same(await after(1), ['01-50-ours.tgz.age', '02-60-ours.tgz.age'])
+  t.same(await after(1), ['01-50-ours.tgz.age', '02-60-ours.tgz.age'], 'no key has changed')
+  const restarted = create()
+  t.same(await after(1, restarted), ['02-60-ours.tgz.age', '04-60-ours.tgz.age'], 'the recipients may be new')
+  Object.assign(store, { clusterId: 'new+2-9c1f0a7e', index: 1 })
+  for (; store.index < 4; store.index++) await after(1, restarted)
+  t.same(
+    await after(0, restarted),
+    [
+      '02-60-ours.tgz.age',
+      '04-60-ours.tgz.age',
+      '06-2-new+2-9c1f0a7e.tgz.age',
+      '07-3-new+2-9c1f0a7e.tgz.age',
+    ],
+    'those of another cluster stay',
+  )
+})
+
+t.test('a mistyped recipient is a finding, and saves no plain file', async (t) => {
+  const { schedule, files } = await scheduled(t, { recipients: [TEST_KEY.recipient.replace(/.$/, 'q')] })
+  await schedule.check()
+  t.same(await files(), [])
+  t.match(schedule.state().failure, /"age1\w+" is no public key of age/)
 })

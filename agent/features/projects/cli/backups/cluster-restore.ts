@@ -27,6 +27,8 @@ export async function runClusterRestore(
   if ((file === undefined) === (ofBackup === undefined))
     throw usageError('give either a file, or a backup with --from TARGET or --backup ID')
   if (file !== undefined) return runFileRestore(io, file, options)
+  if (options.identityFile !== undefined)
+    throw usageError('--identity-file opens a file; a backup needs its password')
   const [api, from] = await connectWithTarget(io, options, 'from')
   const { query, headers } = await encodeChoices(options)
   io.note('Reading the backup')
