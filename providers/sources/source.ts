@@ -2,7 +2,7 @@
  * Sources: named trees of files that the cluster copies to its hosts. Users know the feature as `constellation files`.
  *
  * Model
- * - A source is either fetched from an origin (git, HTTP or S3) or pushed from a folder. Its record (this file) lists up to ten
+ * - A source is either fetched from an origin (git, HTTP, S3 or OCI) or pushed from a folder. Its record (this file) lists up to ten
  *   revisions, of which the last is the current one. A rollback moves an earlier revision to the end of that list.
  * - A revision is identified by the hash of its manifest, the sorted list of its files. The same files give the same id.
  * - File contents and the pieces of manifests are blobs, addressed by their SHA-256. Blobs are stored on the hosts' disks and
@@ -35,7 +35,7 @@
  *
  * Other files
  * - `manifest.ts` and `entry.ts` define and check manifests. `blobs.ts` and `copies.ts` are the interfaces of `store/`.
- * - `origins/git`, `origins/http` and `origins/s3` each fetch one kind of origin. `origins/archive` unpacks tar and zip files.
+ * - `origins/git`, `origins/http`, `origins/s3` and `origins/oci` each fetch one kind of origin. `origins/archive` unpacks tar and zip files.
  * - `transfer/sender.ts` serves blobs to other hosts.
  * - `agent/features/sources` has the settings, routes, commands and findings, both sides of a push (`push/`), and `files sync`
  *   (`sync/`). Its `part.ts` connects all of the above.
@@ -76,6 +76,15 @@ export interface S3Origin {
   readonly region: string
 }
 
+/** An artifact in a registry of images. */
+export interface OciOrigin {
+  readonly kind: 'oci'
+  /** `oci://REGISTRY/REPOSITORY`, with `:TAG` or `@DIGEST`. */
+  readonly url: string
+  /** The folder of the artifact that becomes the top of the tree; null for all. */
+  readonly path: string | null
+}
+
 /** How the cluster proves itself to a server, and the server itself to the cluster. */
 export interface OriginCredentials {
   /** The name of the secret of the cluster that holds the password, token, private key or secret access key. */
@@ -87,7 +96,7 @@ export interface OriginCredentials {
 }
 
 /** Where the cluster fetches a source. */
-export type Origin = (GitOrigin | HttpOrigin | S3Origin) & OriginCredentials
+export type Origin = (GitOrigin | HttpOrigin | S3Origin | OciOrigin) & OriginCredentials
 
 /** One state of the files of a source, and how it became the current one. */
 export interface Revision {

@@ -24,6 +24,8 @@ export const fetchAny: Fetcher<Origin> = async (task) => {
       return (await import('./http/fetch.ts')).fetchHttp({ ...task, origin })
     case 's3':
       return (await import('./s3/fetch.ts')).fetchS3({ ...task, origin })
+    case 'oci':
+      return (await import('./oci/fetch.ts')).fetchOci({ ...task, origin })
     default:
       throw new SourceError('SRC_REFUSED', 'the host that fetches knows no such kind of origin; upgrade it')
   }

@@ -16,10 +16,10 @@ const Count = Type.Integer({ minimum: 0 })
 export const EVERY_MS = { min: 1000, default: 60_000, max: 30 * 86_400_000 } as const
 
 const ORIGIN = {
-  kind: Type.Enum(['git', 'http', 's3']),
+  kind: Type.Enum(['git', 'http', 's3', 'oci']),
   url: Type.String({ description: 'Without a password', minLength: 1, maxLength: 4096 }),
   ref: given('git: a branch, a tag or a commit', 255),
-  path: given('git, http: the folder that becomes the top of the tree'),
+  path: given('git, http, oci: the folder that becomes the top of the tree'),
   hostKeys: Type.Optional(
     Type.Array(Type.String({ maxLength: 2048 }), {
       maxItems: 16,

@@ -3,6 +3,7 @@ import { HASH } from '../../../../providers/sources/entry.ts'
 import { SourceError } from '../../../../providers/sources/errors.ts'
 import { checkGitOrigin, topOf } from '../../../../providers/sources/origins/git/address.ts'
 import { parseHostKeys } from '../../../../providers/sources/origins/git/host-keys.ts'
+import { artifactNameOf } from '../../../../providers/sources/origins/oci/name.ts'
 import type { Origin } from '../../../../providers/sources/source.ts'
 import type { GivenOrigin } from './answers.ts'
 
@@ -13,6 +14,7 @@ const FIELDS_OF = {
   git: ['ref', 'path', 'hostKeys'],
   http: ['unpack', 'path', 'sha256'],
   s3: ['endpoint', 'region'],
+  oci: ['path'],
 } as const satisfies Record<Origin['kind'], readonly (keyof GivenOrigin)[]>
 
 /** `[user@]host:path`, as git and scp read it. */
@@ -69,7 +71,7 @@ export function originOf(given: GivenOrigin): Origin {
     refuse('the user has a colon or a control character; give the password with --secret')
   if (user !== null && secret === null) refuse('a user needs --secret, which names its password or key')
   const credentials = { secret, user, ca: given.ca ? certificatesOf(given.ca) : null }
-  return { ...{ git, http, s3 }[kind](given), ...credentials }
+  return { ...{ git, http, s3, oci }[kind](given), ...credentials }
 }
 
 function git({ url, ref = null, path = null, hostKeys = [], ca, secret = null, user = null }: GivenOrigin) {
@@ -105,6 +107,12 @@ function s3({ url, endpoint = null, region, secret, user, ca }: GivenOrigin) {
   if (region && !/^[\w-]+$/.test(region)) refuse('a region is like eu-central-1')
   if (secret && !user) refuse('S3 needs --user with the id of the access key, beside its secret')
   return { kind: 's3', url, endpoint, region: region ?? 'us-east-1' } as const
+}
+
+function oci({ url, path = null, secret, user }: GivenOrigin) {
+  artifactNameOf(url)
+  if (secret && !user) refuse('a registry needs --user beside the secret with the password or token')
+  return { kind: 'oci', url, path: topOf({ path }) } as const
 }
 
 function checkWeb(url: string, ca: string | null | undefined, form: string): void {

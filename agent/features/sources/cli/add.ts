@@ -41,14 +41,19 @@ export interface AddOptions extends SourceWatchOptions {
 const FLAGS: readonly (readonly [keyof AddOptions, flag: string, ...Origin['kind'][]])[] = [
   ['git', '--git', 'git'],
   ['ref', '--ref', 'git'],
-  ['path', '--path', 'git', 'http'],
+  ['path', '--path', 'git', 'http', 'oci'],
   ['hostKey', '--host-key', 'git'],
   ['sha256', '--sha256', 'http'],
   ['unpack', '--unpack or --no-unpack', 'http'],
   ['endpoint', '--endpoint', 's3'],
   ['region', '--region', 's3'],
 ]
-const NOUNS = { git: 'a git repository', http: 'a file or an archive', s3: 'objects in S3' } as const
+const NOUNS = {
+  git: 'a git repository',
+  http: 'a file or an archive',
+  s3: 'objects in S3',
+  oci: 'an OCI artifact',
+} as const
 /** The paths of repositories at the forges whose URLs need no `.git`. */
 const FORGES: ReadonlyMap<string, RegExp> = new Map([
   ['github.com', /^(\/[^/]+){2}\/?$/],
@@ -70,13 +75,17 @@ export async function runAdd(io: CliIo, name: string, typed: string, options: Ad
       'CLI_USAGE',
       'the name comes before the URL; it has up to 63 small letters, digits, -, _ and ., and begins with a letter or digit',
     )
-  const origin = await givenOrigin(io, typed, options).catch((error: unknown) => {
+  const given = await givenOrigin(io, typed, options).catch((error: unknown) => {
     if (!(error instanceof SourceError)) throw error
     throw new CliError(error.code === 'SRC_REFUSED' ? 'CLI_USAGE' : 'CLI_FAILED', error.message)
   })
   const { every = EVERY_MS.default, replace = false } = options
-  const json: AddRequest = { origin, everyMs: every === 'never' ? null : every, replace }
   const api = await connect(options, io)
+  const usesLogin = given.kind === 'oci' && given.secret === null
+  const login =
+    usesLogin && (await (await import('./docker-login.ts')).storeDockerLogin(io, options, given.url))
+  const origin = { ...given, ...login }
+  const json: AddRequest = { origin, everyMs: every === 'never' ? null : every, replace }
   const { result } = await call<AddAnswer>(api, pathOf(name), { method: 'PUT', json })
   const what = `${originText({ ...originOf(origin), url: shownUrl(origin.url) })}, ${scheduleText(json.everyMs ?? null)}`
   const told = { added: `Added ${name}`, changed: `Changed ${name}`, unchanged: `${name} is there already` }[
@@ -121,13 +130,16 @@ export function kindOf(
   const spelt = typed.trim().replace(/^[\w+]+(?=:\/\/)/, (scheme) => scheme.toLowerCase())
   const url = spelt.replace(/^git\+(?=(https?|ssh):)/, '')
   if (url.startsWith('s3://')) return { kind: 's3', url }
+  if (url.startsWith('oci://')) return { kind: 'oci', url }
   if (url.startsWith('git://')) refuse('git:// neither encrypts nor proves who answers; use https:// or ssh')
   if (/^([./~]|file:)/.test(url))
     refuse('that is a local path; `constellation files push NAME DIR` uploads a folder')
-  if (isSsh(url) && !/^(https?|s3):/i.test(url)) return { kind: 'git', url }
+  if (isSsh(url) && !/^(https?|s3|oci):/i.test(url)) return { kind: 'git', url }
   const parsed = /^https?:\/\//.test(url) ? URL.parse(url) : null
   if (parsed === null)
-    refuse('the URL must begin with https://, http://, ssh:// or s3://, or be like git@example.com:site.git')
+    refuse(
+      'the URL must begin with https://, http://, ssh://, s3:// or oci://, or be like git@example.com:site.git',
+    )
   const repository = FORGES.get(parsed.hostname.replace(/^www\./, ''))
   if (repository !== undefined && PAGE.test(parsed.pathname) && !parsed.searchParams.has('raw'))
     refuse(

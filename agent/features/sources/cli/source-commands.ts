@@ -29,16 +29,17 @@ export function listCommand(io: CliIo): Command {
 
 /** `files add`. */
 export function addCommand(io: CliIo): Command {
-  const description = `Have the cluster follow a git repository, a file or archive on a web server, or objects in S3. The URL tells which; a repository that does not end in .git may need --git. ${EXIT_CODES}`
+  const description = `Have the cluster follow a git repository, a file or archive on a web server, objects in S3, or an OCI artifact. The URL tells which; a repository that does not end in .git may need --git. ${EXIT_CODES}`
   return about('add', description, [
     'site https://github.com/me/site --ref main --path public',
     'config git@git.example.com:ops/config.git --secret deploy_key',
     'blocklist https://example.com/hosts.txt --every 6h',
     "app https://example.com/app-1.2.tar.gz --path '*' --every never",
     'assets s3://bucket/web/ --user AKIA123 --secret s3_key --region eu-west-1',
+    'docs oci://ghcr.io/me/docs:v1 --path public',
     'site https://github.com/me/site --ref v2 --replace',
   ])
-    .summary('Follow a git repository, a file or an archive, or objects in S3.')
+    .summary('Follow a git repository, a file or an archive, objects in S3, or an OCI artifact.')
     .argument('<url>', 'where the files are, without a password')
     .option('--every <duration>', 'time between two fetches, or "never" (default: 1m)', every)
     .option(
@@ -52,7 +53,7 @@ export function addCommand(io: CliIo): Command {
     .option('--ref <ref>', 'git: branch, tag or commit (default: the default branch)', nonEmpty)
     .option(
       '--path <folder>',
-      'git, archive: take only this folder; in an archive * is its only one',
+      'git, archive, artifact: take only this folder; in an archive * is its only one',
       nonEmpty,
     )
     .option(

@@ -11,6 +11,7 @@ export function originText(origin: Origin | null): string {
     return origin.endpoint === null ? origin.url : `${origin.url} at ${origin.endpoint}`
   const folder = origin.path === null ? '' : `, folder ${origin.path}`
   if (origin.kind === 'http') return `download ${origin.url}${folder}`
+  if (origin.kind === 'oci') return `${origin.url}${folder}`
   return `git ${origin.url}${origin.ref === null ? '' : ` at ${origin.ref}`}${folder}`
 }
 

@@ -57,19 +57,26 @@ export async function requestFile(
     }
     if (download.status === 200) return { url, download }
     download.discard()
-    const { location } = download.headers
-    if (!REDIRECTS.includes(download.status) || location === undefined)
-      throw refusalOf(download, url, name, adviceOnLogin(task, isLoginSent))
-    // Node reads headers as Latin-1, and servers send UTF-8.
-    const next = parseUrl(Buffer.from(location, 'latin1').toString(), `the redirect of "${url.host}"`, url)
-    if (url.protocol === 'https:' && next.protocol === 'http:')
-      throw new SourceError(
-        'SRC_REFUSED',
-        `"${url.host}" redirects from HTTPS to plain HTTP at "${next.host}"`,
-      )
+    const next = redirectOf(download, url)
+    if (next === null) throw refusalOf(download, url, name, adviceOnLogin(task, isLoginSent))
     url = next
   }
   throw new SourceError('SRC_REFUSED', `"${first.host}" redirects more than ${REDIRECTS_MAX} times`)
+}
+
+/** Returns where an answer sends its client on; null if it is no redirect. @throws SourceError `SRC_REFUSED` if that would leave HTTPS */
+export function redirectOf({ status, headers: { location } }: HttpDownload, url: URL): URL | null {
+  if (!REDIRECTS.includes(status) || location === undefined) return null
+  // Node reads headers as Latin-1, and servers send UTF-8.
+  const next = parseUrl(Buffer.from(location, 'latin1').toString(), `the redirect of "${url.host}"`, url)
+  if (url.protocol === 'https:' && next.protocol === 'http:')
+    throw new SourceError('SRC_REFUSED', `"${url.host}" redirects from HTTPS to plain HTTP at "${next.host}"`)
+  return next
+}
+
+/** Tells by the status of a failed request whether the same one may soon succeed. */
+export function codeOfStatus(status: number): 'SRC_FAILED' | 'SRC_REFUSED' {
+  return status >= 500 || status === 408 || status === 429 ? 'SRC_FAILED' : 'SRC_REFUSED'
 }
 
 async function timeOf(
@@ -123,8 +130,5 @@ function refusalOf({ status, headers }: HttpDownload, url: URL, name: string, on
   if (status === 401 || status === 403) return new SourceError('SRC_REFUSED', `${answer}; ${onLogin}`)
   if (status === 404 || status === 410)
     return new SourceError('SRC_REFUSED', `${answer}; ${adviceOnUrl(url)}`)
-  return new SourceError(
-    status >= 500 || status === 408 || status === 429 ? 'SRC_FAILED' : 'SRC_REFUSED',
-    answer,
-  )
+  return new SourceError(codeOfStatus(status), answer)
 }

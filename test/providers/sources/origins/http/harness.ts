@@ -11,9 +11,15 @@ import { entriesOf, hashOf } from '../../../../../providers/sources/manifest.ts'
 import type { FetchResult, FetchTask } from '../../../../../providers/sources/origins/fetcher.ts'
 import { type HttpNetworkOptions, NETWORK } from '../../../../../providers/sources/origins/http/client.ts'
 import { fetchHttp } from '../../../../../providers/sources/origins/http/fetch.ts'
+import { fetchOci } from '../../../../../providers/sources/origins/oci/fetch.ts'
 import { fetchS3 } from '../../../../../providers/sources/origins/s3/fetch.ts'
 import { FetchedTree, type KnownFiles } from '../../../../../providers/sources/origins/tree.ts'
-import type { HttpOrigin, OriginCredentials, S3Origin } from '../../../../../providers/sources/source.ts'
+import type {
+  HttpOrigin,
+  OciOrigin,
+  OriginCredentials,
+  S3Origin,
+} from '../../../../../providers/sources/source.ts'
 
 interface Options {
   /** The value of the secret. */
@@ -59,6 +65,14 @@ export function fromS3(
     { kind: 's3', url, region: 'us-east-1', ...credentialsOf(given), ...given, endpoint } as const,
     given,
   )
+}
+
+/** As `fromHttp`, for an artifact. */
+export function fromOci(
+  url: string,
+  given: Partial<OciOrigin & OriginCredentials> & Options = {},
+): Promise<Outcome> {
+  return run(fetchOci, { kind: 'oci', url, path: null, ...credentialsOf(given), ...given } as const, given)
 }
 
 /** A server on loopback that ends with the test, and the requests that it has had. */
