@@ -190,6 +190,8 @@ interface ProjectViews {
   projectWork?: (node: string) => readonly string[]
   /** What each project, or each group of a split project, lacks now, and where it would be taken over. */
   projectStandings?: () => readonly ProjectStanding[]
+  /** How each project is doing, as `constellation projects` shows it. It asks the hosts. */
+  projectStates?: () => Promise<readonly { readonly name: string; readonly state: string }[]>
   /** The projects that follow or mount a source, sorted. Call `projectsGuard` first where a right depends on it. */
   projectsUsing?: (source: string) => string[]
   /**

@@ -4,7 +4,7 @@ import type { Timers } from '../../runtime/clock.ts'
 import { within } from '../../runtime/wait.ts'
 import { DeliveryError } from './errors.ts'
 import type { NotifyMessage } from './message.ts'
-import type { ReceiverName, ReceiverOptions } from './options.ts'
+import { isBroker, type ReceiverName, type ReceiverOptions } from './options.ts'
 import { type Deliver, serverOf } from './receivers/deliver.ts'
 
 const CONNECT_MS = 5000
@@ -49,7 +49,8 @@ async function whyUnreachable(
   signal: AbortSignal,
 ): Promise<DeliveryError | null> {
   const server = await serverOf(receiver, message).catch(() => null)
-  const mayUseProxy = receiver.name !== 'email' && process.env.NODE_USE_ENV_PROXY === '1'
+  const mayUseProxy =
+    receiver.name !== 'email' && !isBroker(receiver.name) && process.env.NODE_USE_ENV_PROXY === '1'
   if (server === null || mayUseProxy) return null
   const ended = AbortSignal.any([signal, AbortSignal.timeout(CONNECT_MS)])
   const socket = connect({ ...server, signal: ended }).on('error', () => {})

@@ -17,7 +17,7 @@ import type { AlertSource } from './incidents/situation.ts'
 import { testMessage } from './incidents/wording.ts'
 import { createNotifyMetrics } from './metrics.ts'
 import type { NewsSource } from './news.ts'
-import { RECEIVERS } from './options.ts'
+import { RECEIVERS, takesEvents } from './options.ts'
 import { NotifyOutbox } from './outbox/outbox.ts'
 import { type QueueReport, queueOf, type RetrySelection, reportsOf, retryOf } from './outbox/queue.ts'
 import type { OutboxRecords, Told } from './outbox/records.ts'
@@ -31,6 +31,7 @@ import {
 import { deliverWithPeers, receiversOf, senders } from './peers.ts'
 import { type Deliver, deliver } from './receivers/deliver.ts'
 import { EventRelay } from './relay.ts'
+import type { ClusterStates, RetainedStates } from './states.ts'
 import { startLoop, startWorkers } from './workers.ts'
 
 /** Longer than a node takes to find its leader once its network is back. */
@@ -46,6 +47,7 @@ interface NotifierCollaborators extends Pick<NotifyContext, 'options' | 'log'> {
   /** A sender without a quorum passes what the cluster had told before. */
   readonly alertSource: (toldBefore: readonly Told[] | null) => AlertSource
   readonly news?: () => NewsSource | undefined
+  readonly states: () => Promise<ClusterStates>
   readonly onEvent: (listener: EventRelay['add']) => () => void
 }
 
@@ -100,7 +102,7 @@ export class Notifier {
     if (receivers.length === 0) return
     const watches: AlertSource['watch'][] = [(ask) => client.onStatus(ask), (ask) => membership.onChange(ask)]
     this.#own = [startLoop(this.#context, () => this.#step(), watches)]
-    if (!receivers.some(({ name }) => name === 'relay')) return
+    if (!receivers.some(takesEvents)) return
     const relay = new EventRelay(this.#context)
     const collect = (ask: () => void) =>
       onEvent((event) => {
@@ -183,11 +185,11 @@ export class Notifier {
 
   async #send({ guard, holds }: HeldLease, signal: AbortSignal): Promise<void> {
     this.#held = this.#store.fenced(guard)
-    this.#workers = startWorkers(
-      false,
-      { ...this.#context, store: this.#held, maySend: holds },
-      this.#with.alertSource(null),
-    )
+    const context = { ...this.#context, store: this.#held, maySend: holds }
+    this.#workers = [
+      ...startWorkers(false, context, this.#with.alertSource(null)),
+      ...this.#retainStates(context),
+    ]
     const news = this.#with.news?.()
     if (news !== undefined) {
       const step = async (stopped: AbortSignal): Promise<number> =>
@@ -202,6 +204,19 @@ export class Notifier {
     for (const loop of this.#own) loop.wake()
     await once(signal, 'abort')
     await this.#stopWorkers()
+  }
+
+  /** Starts to keep the states at the MQTT broker, if there is one. */
+  #retainStates(context: NotifyContext): readonly Loop[] {
+    const { options, states, membership } = this.#with
+    const broker = options().receivers.find(({ name }) => name === 'mqtt')
+    if (broker === undefined) return []
+    let retained: RetainedStates | undefined
+    const step = async (signal: AbortSignal): Promise<number> => {
+      retained ??= new (await import('./states.ts')).RetainedStates(broker, context, states)
+      return retained.step(signal)
+    }
+    return [startLoop(context, step, [(ask) => membership.onChange(ask)])]
   }
 
   async #fallBack(): Promise<number> {

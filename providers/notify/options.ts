@@ -12,6 +12,8 @@ export const RECEIVERS = [
   'webhook',
   'relay',
   'heartbeat',
+  'nats',
+  'mqtt',
 ] as const
 
 export type ReceiverName = (typeof RECEIVERS)[number]
@@ -29,6 +31,16 @@ export interface ReceiverOptions {
   readonly to: readonly string[]
   readonly from: string
   readonly user: string
+}
+
+/** Whether a receiver is a message broker, which gets both notices and events. */
+export function isBroker(name: ReceiverName): name is 'nats' | 'mqtt' {
+  return name === 'nats' || name === 'mqtt'
+}
+
+/** Whether a receiver gets the events of the relay. */
+export function takesEvents({ name }: ReceiverOptions): boolean {
+  return name === 'relay' || isBroker(name)
 }
 
 /** When people are told. */

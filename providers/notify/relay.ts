@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { IDLE_MS, type NotifyContext } from './context.ts'
 import { cut, idOf, type RelayedEvent } from './message.ts'
-import { matches } from './options.ts'
+import { matches, takesEvents } from './options.ts'
 import { fresh, isWaiting, type OutboxRecords, put } from './outbox/records.ts'
 import { WAITING_MAX } from './outbox/sender.ts'
 import type { OutboxStore } from './outbox/store.ts'
@@ -75,22 +75,30 @@ export class EventRelay {
         body: { type: 'events' as const, events },
       }
       this.#isUnsure = true
-      await (held ?? store).write([put(fresh('relay', message, now))])
+      await (held ?? store).write(this.#receivers().map((name) => put(fresh(name, message, now))))
       this.#isUnsure = false
       this.#forget(events)
     }
     return IDLE_MS
   }
 
-  /** Forgets the events that the outbox has. Answers how many batches wait there. */
+  #receivers(): readonly string[] {
+    return this.#context
+      .options()
+      .receivers.filter(takesEvents)
+      .map(({ name }) => name)
+  }
+
+  /** Forgets the events that the outbox has. Answers how many messages wait there in the shortest queue. */
   #compareWith(records: OutboxRecords, held: OutboxStore | null): number {
-    const stored = storedEvents(records)
+    const stored = storedEvents(records, this.#receivers())
     this.#forget(stored)
     const shared = stored.filter((event) => !isOwn(event) && event.seenBy !== this.#context.node)
     if (held === null) this.#forgetBefore(shared, 3 * SAME_MS)
     else if (held !== this.#held) this.#takeOver(shared)
     this.#held = held
-    return records.outbox.of('relay').filter(isWaiting).length
+    // A receiver that is down must not hold the events of the others back.
+    return Math.min(...this.#receivers().map((name) => records.outbox.of(name).filter(isWaiting).length))
   }
 
   /** Forgets what earlier holders have written. Each of their events stands for one of ours. */
@@ -127,10 +135,12 @@ function likeness({ type, data: { node, id, lease, fencingToken, leader } }: Rel
   return JSON.stringify([type, node, id, lease, fencingToken, leader])
 }
 
-function storedEvents(records: OutboxRecords): readonly RelayedEvent[] {
-  return records.outbox
-    .of('relay')
+/** Returns each event once, although each receiver has its own copy of a batch. */
+function storedEvents({ outbox }: OutboxRecords, receivers: readonly string[]): readonly RelayedEvent[] {
+  const all = receivers
+    .flatMap((name) => outbox.of(name))
     .flatMap(({ message: { body } }) => (body.type === 'events' ? body.events : []))
+  return [...new Map(all.map((event) => [event.id, event])).values()]
 }
 
 function* batches(events: readonly RelayedEvent[], countMax: number): Generator<readonly RelayedEvent[]> {

@@ -20,6 +20,10 @@ export function setUp(host: Host<NotifyOptions>): void {
     {
       ...host,
       news: () => host.views.news,
+      states: async () => ({
+        hosts: membership.members().map(({ name, status }) => ({ name, state: status })),
+        projects: (await host.views.projectStates?.()) ?? [],
+      }),
       alertSource: (toldBefore) => alertSource({ findings, catalog, membership }, toldBefore),
       onEvent: (listener) => events.onEvent(() => events.latest(1).filter(isNews).forEach(listener)),
     },

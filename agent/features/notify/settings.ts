@@ -36,6 +36,15 @@ const NEEDED: Readonly<Record<ReceiverName, readonly string[]>> = {
   webhook: ['url_file', 'secret_file'],
   relay: ['url_file', 'secret_file'],
   heartbeat: ['url_file'],
+  nats: ['url'],
+  mqtt: ['url'],
+}
+
+/** The form of the setting `url` with its words, where that is no URL of HTTP. */
+const SERVER_FORMS: Readonly<Partial<Record<ReceiverName, readonly [RegExp, string]>>> = {
+  email: [/^smtp(s|\+plain)?:\/\/[^\s@?#/]+$/, 'smtp://HOST[:PORT], smtps://… or smtp+plain://…'],
+  nats: [/^(nats|tls):\/\/[^\s@?#/,]+$/, 'nats://HOST[:PORT] or tls://…'],
+  mqtt: [/^mqtts?:\/\/[^\s@?#/]+$/, 'mqtt://HOST[:PORT] or mqtts://…'],
 }
 
 const SHARED = { class: 'cluster', reloadable: true } as const
@@ -65,6 +74,8 @@ const secretFile = (name: ReceiverName, what: string) =>
   of(name, path(), `File with ${what}.`, (each) => each.secretFile)
 const least = (name: ReceiverName) =>
   of(name, severity, 'The lowest severity that this receiver gets.', (each) => each.severity, 'warn')
+const login = (name: ReceiverName, where: string) =>
+  of(name, shaped('one line', /^.+$/), `The login at ${where}.`, (each) => each.user)
 /** `receiverOf` checks it, because the error of a kind would quote a token in it. */
 const server = (name: ReceiverName, doc: string, initial?: string) =>
   of(name, text('a URL without login and query', String), doc, (each) => each.url, initial)
@@ -171,12 +182,7 @@ const TABLE = {
     'email',
     'The mail server: `smtp://` demands STARTTLS, `smtps://` begins with TLS, `smtp+plain://` uses none.',
   ),
-  'notify.email.user': of(
-    'email',
-    shaped('one line', /^.+$/),
-    'The login at the mail server.',
-    ({ user }) => user,
-  ),
+  'notify.email.user': login('email', 'the mail server'),
   'notify.email.password_file': secretFile('email', 'the password of that login'),
   'notify.email.from': of('email', mailAddress, 'The sender.', ({ from }) => from),
   'notify.email.to': of('email', list(mailAddress), 'The recipients.', ({ to }) => to),
@@ -187,6 +193,28 @@ const TABLE = {
   'notify.relay.url_file': urlFile('relay', 'a program that takes the events of the cluster'),
   'notify.relay.secret_file': secretFile('relay', 'the signing secrets, one on each line'),
   ...RELAY,
+  'notify.nats.url': server(
+    'nats',
+    'The NATS server, which needs a stream: `tls://` demands TLS, `nats://` does not.',
+  ),
+  'notify.nats.user': login('nats', 'that server'),
+  'notify.nats.password_file': of(
+    'nats',
+    path(),
+    'File with the password of that login.',
+    (each) => each.user && each.secretFile,
+  ),
+  'notify.nats.token_file': of(
+    'nats',
+    path(),
+    'File with a token, in place of a login.',
+    (each) => !each.user && each.secretFile,
+  ),
+  'notify.nats.severity': least('nats'),
+  'notify.mqtt.url': server('mqtt', 'The MQTT broker: `mqtts://` uses TLS, `mqtt://` none.'),
+  'notify.mqtt.user': login('mqtt', 'that broker'),
+  'notify.mqtt.password_file': secretFile('mqtt', 'the password of that login'),
+  'notify.mqtt.severity': least('mqtt'),
   'notify.heartbeat.url_file': urlFile('heartbeat', 'a service that raises an alarm when requests stop'),
   'notify.heartbeat.every': shared(
     duration('1s', '1h'),
@@ -239,16 +267,18 @@ function receiverOf(name: ReceiverName, first: string, given: Given): ReceiverOp
       )
     return ''
   }
-  const login = get('user') || get('password_file') ? ['user', 'password_file'] : []
-  const missing = [...NEEDED[name], ...login].filter(
+  const ofLogin = get('user') || get('password_file') ? ['user', 'password_file'] : []
+  const missing = [...NEEDED[name], ...ofLogin].filter(
     (key) => get(key) === '' && !given.isRefused(pathOf(key)),
   )
   if (missing.length > 0) given.refuse(first, `needs ${missing.map(pathOf).join(' and ')}`)
+  if (name === 'nats' && get('token_file') && ofLogin.length > 0)
+    given.refuse(pathOf('token_file'), 'takes the place of user and password_file; give only one login')
   const url = get('url').replace(/\/$/, '')
-  const [form, allowed] =
-    name === 'email'
-      ? [/^smtp(s|\+plain)?:\/\/[^\s@?#/]+$/, 'smtp://HOST[:PORT], smtps://… or smtp+plain://…']
-      : [/^https?:\/\/[^\s@?#]+$/, 'https://HOST[:PORT][/PATH] or http://…']
+  const [form, allowed] = SERVER_FORMS[name] ?? [
+    /^https?:\/\/[^\s@?#]+$/,
+    'https://HOST[:PORT][/PATH] or http://…',
+  ]
   if (get('url') !== '' && !(form.test(url) && URL.canParse(url) && !/\/bot\d+:/.test(url)))
     given.refuse(
       pathOf('url'),

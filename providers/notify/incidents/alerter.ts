@@ -1,6 +1,6 @@
 import { IDLE_MS, type NotifyContext } from '../context.ts'
 import type { Notice, NotifyMessage } from '../message.ts'
-import type { NotifyOptions, ReceiverOptions } from '../options.ts'
+import { isBroker, type NotifyOptions, type ReceiverOptions } from '../options.ts'
 import { fresh, isWaiting, type OutboxChange, put, remove } from '../outbox/records.ts'
 import { isQuiet } from './quiet-hours.ts'
 import type { AlertSource } from './situation.ts'
@@ -66,9 +66,12 @@ export function entriesFor(
   return (
     receivers
       .filter((receiver) => wants(receiver, body))
-      // A program behind a webhook does not sleep.
+      // A program behind a webhook or a broker does not sleep.
       .map(({ name }) =>
-        put({ ...fresh(name, message, wall), state: isHeld && name !== 'webhook' ? 'held' : 'due' }),
+        put({
+          ...fresh(name, message, wall),
+          state: isHeld && name !== 'webhook' && !isBroker(name) ? 'held' : 'due',
+        }),
       )
   )
 }

@@ -2,10 +2,10 @@ import type { HostPort } from '../../../discovery/host-port.ts'
 import { fieldsOf, parseJson } from '../../../runtime/json.ts'
 import { asDeliveryError, type DeliveryError } from '../errors.ts'
 import type { Notice, NotifyMessage } from '../message.ts'
-import type { ReceiverOptions } from '../options.ts'
+import { isBroker, type ReceiverOptions } from '../options.ts'
 import { email } from './email.ts'
 import { send } from './request.ts'
-import { readUrl } from './secrets.ts'
+import { readSecret, readUrl } from './secrets.ts'
 import { serverAt } from './server.ts'
 import { SERVICES } from './services.ts'
 import { webhook } from './webhook.ts'
@@ -25,7 +25,7 @@ export const deliver: Deliver = async (receiver, message, signal) => {
   const late = new AbortController()
   const timer = setTimeout(() => late.abort(), ATTEMPT_MS)
   try {
-    // Only the relay is given batches, and a webhook takes any body.
+    // Only the relay and the brokers are given batches, and they take any body.
     await (await open(receiver))(message as NotifyMessage<Notice>, AbortSignal.any([signal, late.signal]))
     return null
   } catch (error) {
@@ -46,7 +46,7 @@ export function whyUnusable(receiver: ReceiverOptions): Promise<string | null> {
 /** The server to which a notification would go. @throws DeliveryError `NTF_UNUSABLE` */
 export async function serverOf(receiver: ReceiverOptions, message: NotifyMessage): Promise<HostPort> {
   const { name } = receiver
-  if (name === 'email') return serverAt(new URL(receiver.url))
+  if (name === 'email' || isBroker(name)) return serverAt(new URL(receiver.url))
   if (name === 'heartbeat' || name === 'webhook' || name === 'relay')
     return serverAt(await readUrl(receiver.urlFile))
   return serverAt((await SERVICES[name](receiver))(message as NotifyMessage<Notice>).url)
@@ -57,6 +57,12 @@ async function open(
 ): Promise<(message: NotifyMessage<Notice>, signal: AbortSignal) => Promise<void>> {
   const { name } = receiver
   if (name === 'email') return email(receiver)
+  if (isBroker(name)) {
+    if (receiver.secretFile !== '') await readSecret(receiver.secretFile)
+    const publish =
+      name === 'nats' ? (await import('./nats.ts')).sendToNats : (await import('./mqtt.ts')).sendToMqtt
+    return (message, signal) => publish(receiver, message, signal)
+  }
   if (name === 'heartbeat') {
     const url = await readUrl(receiver.urlFile)
     return (_, signal) => send({ url, method: 'GET', objection: heartbeatObjection }, signal)

@@ -6,6 +6,10 @@ const PORTS: Readonly<Record<string, number>> = {
   'smtp:': 587,
   'smtps:': 465,
   'smtp+plain:': 25,
+  'nats:': 4222,
+  'tls:': 4222,
+  'mqtt:': 1883,
+  'mqtts:': 8883,
 }
 
 /** Where the URL of a receiver leads. */

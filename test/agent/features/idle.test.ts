@@ -74,7 +74,7 @@ const WORKERS = [
 
 const LIBRARIES = `
   @fastify/swagger @grpc/grpc-js @opentelemetry/sdk-trace @peculiar/asn1-x509 aws4fetch cloudflare dockerode esbuild ioredis
-  age-encryption liquidjs mongodb nodemailer openid-client pg pino-pretty re2js smol-toml socks tar yaml yauzl`
+  @nats-io/transport-node age-encryption liquidjs mongodb mqtt nodemailer openid-client pg pino-pretty re2js smol-toml socks tar yaml yauzl`
   .trim()
   .split(/\s+/)
 

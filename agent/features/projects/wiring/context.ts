@@ -86,6 +86,7 @@ export function setUpApi(
   addApiRoutes(host.routes, context)
   host.views.projectsWithName = async (name) =>
     (await import('../domains/container-names.ts')).projectsWithName(store, name)
+  host.views.projectStates = async () => (await import('../detail/states.ts')).projectStates(context)
   host.views.guardsInFiles = () =>
     [...store.projects.values.values()].flatMap((record) => {
       // Use the version being rolled out: if it hands an access middleware over to another project, it must get healthy without defining that middleware.
