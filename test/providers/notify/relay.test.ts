@@ -3,8 +3,8 @@ import { remove } from '../../../providers/notify/outbox/records.ts'
 import { EventRelay } from '../../../providers/notify/relay.ts'
 import { Bench } from './fixtures.ts'
 
-function relays(settings: object = {}) {
-  const bench = new Bench({ relay: settings })
+function relays(settings: object = {}, others: object = {}) {
+  const bench = new Bench({ relay: { url_file: '/unread', secret_file: '/unread', ...settings }, ...others })
   const { context } = bench
   const [n1, n2] = [new EventRelay(context), new EventRelay({ ...context, node: 'n2' })]
   return {
@@ -88,4 +88,12 @@ t.test('while nobody empties the outbox, events about containers wait in memory'
   t.equal((await flush(n1, null)).length, 500)
   await store.write([...(await store.read()).outbox.values()].map(remove))
   t.equal((await flush(n1, null)).length, 10)
+})
+
+t.test('a broker gets each batch too, and its copy hides no event from the next holder', async (t) => {
+  const { n1, n2, happen, flush } = relays({}, { mqtt: { url: 'mqtt://127.0.0.1' } })
+  happen('node-failed', { node: 'n3' })
+  t.same(await flush(n1), [['node-failed'], ['node-failed']])
+  happen('node-failed', { node: 'n3' }, [n2])
+  t.equal((await flush(n2)).length, 4)
 })
