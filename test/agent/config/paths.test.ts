@@ -24,11 +24,14 @@ const ABSOLUTE_ONLY: readonly string[] = [
 ]
 /** Their names only end like those of paths. */
 const NO_PATHS = ['certificates.directory', 'certificates.staging_directory', 'certificates.profile']
+/** It cannot stand beside the password of the same receiver. */
+const TOKEN = 'notify.nats.token_file'
 const PATHS = SETTING_PATHS.filter(
   (key) =>
     (/(file|dir|directory|folder|socket)$/.test(key) || /\bpath\b/.test(SETTINGS[key].kind.allowed)) &&
     !ABSOLUTE_ONLY.includes(key) &&
-    !NO_PATHS.includes(key),
+    !NO_PATHS.includes(key) &&
+    key !== TOKEN,
 )
 /** What the settings with paths need to take effect. */
 const OTHERS = {
@@ -45,6 +48,10 @@ const OTHERS = {
   'notify.email.from': 'a@example.com',
   'notify.email.to': 'b@example.com',
   'notify.email.user': 'a',
+  'notify.nats.url': 'nats://nats.invalid',
+  'notify.nats.user': 'a',
+  'notify.mqtt.url': 'mqtt://mqtt.invalid',
+  'notify.mqtt.user': 'a',
 }
 
 function load(settings: Record<string, string>, env: Record<string, string> = {}) {
@@ -77,6 +84,7 @@ t.test('every path follows the same rule', { skip: NO_OPENSSL }, async (t) => {
   certificate(join(base, 'cwd/in'), 'a')
   const { read } = load({ ...OTHERS, 'providers.tailscale': 'true' }, all(below('./'), envName))
   t.strictSame(all(read), all(below(`${base}/cwd/`)), 'in a variable')
+  t.equal(load({ 'notify.nats.url': 'nats://nats.invalid', [TOKEN]: './a' }).read(TOKEN), join(base, 'etc/a'))
   for (const key of ABSOLUTE_ONLY) t.throws(() => load({ [key]: './a' }), /absolute|start with "\/"/, key)
 })
 

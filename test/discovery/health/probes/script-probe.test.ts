@@ -118,7 +118,8 @@ t.test('without a file descriptor to spare a run is critical, and the next one i
   )
   const { stdout } = await promisify(execFile)('/bin/sh', [
     '-c',
-    'ulimit -n 100 && exec "$0" "$1"',
+    // The program inherits the files of each LevelDB that another test of this process has open, and those count too.
+    'ulimit -n 4096 && exec "$0" "$1"',
     process.execPath,
     program,
   ])
