@@ -136,9 +136,13 @@ t.test('a holder that is frozen, cut off or without power never runs beside its 
   await simulate(async (world) => {
     const job = await Job.found(world)
     const faults: Record<string, (server: Server) => () => unknown> = {
-      'a frozen agent'({ agent: { process } }) {
-        process?.kill('SIGSTOP')
-        return () => process?.kill('SIGCONT')
+      'a frozen agent'({ agent }) {
+        // The watchdog may replace the agent before the lease is free, and the next agent would do the guard's work.
+        const freezing = setInterval(() => agent.process?.kill('SIGSTOP'), 10)
+        return () => {
+          clearInterval(freezing)
+          agent.process?.kill('SIGCONT')
+        }
       },
       'a cut': ({ host }) => world.network.cut([host]),
       'a power cut': ({ host }) => host.powerOff(),
