@@ -174,7 +174,8 @@ t.test('mariadb-init-scripts', { timeout: 300_000 }, async (t) => {
     ...SERVERS.mariadb,
     start: `ROOT=\${MYSQL_ROOT_PASSWORD:-$(cat /proc/sys/kernel/random/uuid)}\n${SERVERS.mariadb.start}`,
     client: 'MYSQL_PWD=of-the-app mariadb -uapp -NB $1',
-    init: `MYSQL_PWD=$ROOT mariadb -uroot shop -e 'CREATE VIEW of_root AS SELECT n FROM seed'; seq 1000; ${NEEDS_NETWORK}`,
+    // Docker keeps no order between the two streams of a container, so the numbers go to that of the error.
+    init: `MYSQL_PWD=$ROOT mariadb -uroot shop -e 'CREATE VIEW of_root AS SELECT n FROM seed'; seq 1000 >&2; ${NEEDS_NETWORK}`,
   }
   const { bench, sql } = await database(t, scripts, { user: 'nobody', environment: RANDOM_ROOT })
   await sql('INSERT INTO seed VALUES (7);')
